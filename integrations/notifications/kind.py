@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any, ClassVar, Final
 
 from catalog.models import EnvironmentUserObjectPermission, User, UserKind
+from catalog.permissions import Permission
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 from models_registry.models.finding import VULNERABILITY_KIND
@@ -243,7 +244,12 @@ def get_requester_ids(request: ChangeRequest) -> set[int]:
 
 def get_deployer_ids(context: EventContext) -> set[int]:
     """Return the IDs of the users who can deploy to the event's environment."""
-    grants = EnvironmentUserObjectPermission.objects.with_permission("deploy_to_environment")
+    return get_holder_ids(Permission.DEPLOY, context)
+
+
+def get_holder_ids(permission: Permission, context: EventContext) -> set[int]:
+    """Return the IDs of the users who have the permission in the event's environment."""
+    grants = EnvironmentUserObjectPermission.objects.with_permission(permission.codename)
     environment_grants = grants.filter(content_object_id=context.environment_id)
     return set(environment_grants.values_list("user_id", flat=True))
 

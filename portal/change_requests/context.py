@@ -17,6 +17,7 @@ from portal.change_requests.contents import build_contents, get_ticket_url
 from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.diff import build_diff_rows, select_summary_rows, summarize_diff
+from portal.change_requests.final_step import get_copy_url
 from portal.change_requests.gates_and_approvals import (
     get_gate_rows,
     get_other_reviews,
@@ -112,6 +113,7 @@ def build_live_context(detail: ChangeRequestDetail, tabs: PageTabs) -> dict[str,
         "withdraw_form": WithdrawForm(auto_id="id_withdraw_%s") if _can_withdraw(detail) else None,
         **_build_override_context(detail),
         "may_read_audit": detail.permissions.has(Permission.VIEW_AUDIT),
+        "copy_url": get_copy_url(detail),
         "stop_link": get_stop_link(detail, detail.deployment),
         "may_reschedule": can_reschedule(detail),
         "poll": _get_poll_trigger(detail),

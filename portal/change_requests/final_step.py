@@ -15,8 +15,9 @@ from deployments.models import StepType
 from deployments.models.deployment import HOLDS_KEY
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.step_notice import EARLIER_RESULTS_NOTE, NextStep
+from portal.change_requests.stopping import add_stop
 from releases.changes.list_rows import get_change_request_url
-from releases.history.rollback_links import get_rollback_url
+from releases.history.rollback_links import get_rollback_url, should_offer_rollback
 from releases.history.superseding import get_superseded_by
 from releases.models import ChangeKind
 from releases.records.notes import describe_holds
@@ -153,7 +154,21 @@ def build_new_request_url(detail: ChangeRequestDetail, **params: object) -> str:
     return f"{page}?{urlencode(params)}"
 
 
+def get_copy_url(detail: ChangeRequestDetail) -> str:
+    """Return the form for a new attempt, or an empty string if the viewer cannot make one."""
+    request = detail.change_request
+    if request.state not in _COPYABLE_STATES or request.kind == ChangeKind.ROLLBACK:
+        return ""
+    may_submit = detail.permissions.has(Permission.SUBMIT_CHANGE, request.environment_id)
+    return build_new_request_url(detail, again=request.number) if may_submit else ""
+
+
 def describe_ended(detail: ChangeRequestDetail) -> NextStep:
+    step, deployment = _describe_final_state(detail), detail.deployment
+    return add_stop(step, deployment.stop) if deployment and deployment.stopped_at else step
+
+
+def _describe_final_state(detail: ChangeRequestDetail) -> NextStep:
     request = detail.change_request
     state = ChangeRequestState(request.state)
     tone, title, text = FINAL_STATE_HANDLERS[state](detail)
@@ -163,13 +178,16 @@ def describe_ended(detail: ChangeRequestDetail) -> NextStep:
         return NextStep(
             tone=tone, title=title, text=text, action_url=url, action_label="Roll back again"
         )
-    is_allowed = state in _COPYABLE_STATES and may_submit
+    if may_submit and detail.deployment and should_offer_rollback(request):
+        url = get_rollback_url(request.environment)
+        return NextStep(tone=tone, title=title, text=text, action_url=url, action_label="Roll back")
+    url = get_copy_url(detail)
     return NextStep(
         tone=tone,
         title=title,
         text=text,
-        action_url=build_new_request_url(detail, again=request.number) if is_allowed else "",
-        action_label="Copy to new request" if is_allowed else "",
+        action_url=url,
+        action_label="Copy to new request" if url else "",
     )
 
 
@@ -185,7 +203,8 @@ def _describe_rejected(detail: ChangeRequestDetail) -> tuple[str, str, str]:
 
 def _describe_failed(detail: ChangeRequestDetail) -> tuple[str, str, str]:
     reason = detail.deployment.reason if detail.deployment else ""
-    return "bad", "Deployment failed", reason
+    is_stopped = detail.deployment and detail.deployment.stopped_at
+    return "bad", "Deployment stopped" if is_stopped else "Deployment failed", reason
 
 
 def _describe_errored(detail: ChangeRequestDetail) -> tuple[str, str, str]:

@@ -116,7 +116,10 @@ def build_cdevent(message: Message, *, is_legacy: bool) -> dict[str, Any]:
             "id": message.thread or message.id,
             "source": source,
             **({"type": subject} if is_legacy else {}),
-            "content": {**message.payload.get("content", {}), "url": message.url},
+            "content": {
+                **message.payload.get("content", {}),
+                "url": message.payload.get("url", message.url),
+            },
         },
     }
 

@@ -1,15 +1,20 @@
 """Notification: a deployment failed or was rolled back."""
 
 from collections.abc import Collection
+from dataclasses import replace
 from typing import Final
 
+from catalog.permissions import Permission
 from integrations.notifications.kind import (
     ChangeRequestNotification,
     explain_reasons,
     fall_back_to_deployers,
+    get_holder_ids,
 )
-from integrations.notifications.message import EventContext
+from integrations.notifications.message import EventContext, Message
+from integrations.outbound.text import build_absolute_url
 from releases.audit_events import ReleaseEvent
+from releases.history.rollback_links import get_rollback_url, should_offer_rollback
 from releases.models import ChangeRequest
 from releases.reasons import Notice
 
@@ -22,6 +27,7 @@ _OUTCOME_MESSAGES: Final[dict[str, str]] = {
     ReleaseEvent.ABORTED: "A freeze stopped the deployment.",
     ReleaseEvent.ROLLED_BACK: "The deployment was rolled back.",
 }
+_FAILURES: Final = (ReleaseEvent.FAILED, ReleaseEvent.ERRORED)
 
 
 class DeploymentFailedNotification(ChangeRequestNotification):
@@ -36,8 +42,10 @@ class DeploymentFailedNotification(ChangeRequestNotification):
     action = "View deployment"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        """For a pipeline's request, also notify the approvers. If there is nobody, notify the deployers."""
+        """Also notify those who can act on a failure, and the approvers of a pipeline's request."""
         recipients, request = set(super().get_recipient_ids(context)), context.request
+        if context.event.type in _FAILURES:
+            recipients |= get_holder_ids(Permission.HANDLE_INCIDENTS, context)
         if request and not request.requested_by.is_person:
             recipients |= {row.person_id for row in request.approvals.all() if not row.voided_at}
             return fall_back_to_deployers(recipients, context)
@@ -50,9 +58,24 @@ class DeploymentFailedNotification(ChangeRequestNotification):
         """Describe the outcome and the recorded reason."""
         reason = context.personal_data.get("why") or context.data.get("why", "")
         text = f"{_OUTCOME_MESSAGES[context.event.type]} {reason}".strip()
-        if context.event.type not in {ReleaseEvent.FAILED, ReleaseEvent.ERRORED}:
+        if context.event.type not in _FAILURES:
             return text
+        if should_offer_rollback(request):
+            return f"{text} Roll back to restore the last good state."
         return explain_reasons([Notice.DEPLOYMENT_FAILED("{problem}", problem=text)])
+
+    def compose(self, context: EventContext, message_id: str) -> Message:
+        """Link to the rollback dialog while that is the next step. Webhooks keep the request's URL."""
+        message, request = super().compose(context, message_id), context.request
+        if request is None or not should_offer_rollback(request):
+            return message
+        return replace(
+            message,
+            url=build_absolute_url(get_rollback_url(request.environment)),
+            action="Roll back",
+            facts=(*message.facts, ("Deployment", message.url)),
+            payload={**message.payload, "url": message.url},
+        )
 
 
 KIND: Final = DeploymentFailedNotification()
