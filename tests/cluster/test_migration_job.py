@@ -16,6 +16,7 @@ from tests import factories
 from tests.cluster.documented_roles import read_role_rules, use_account
 from tests.cluster.drift_scenario import WatchedNamespace
 from tests.deployments.scenario import get_step_states, run
+from tests.deployments.stop.support import stop
 from tests.support.wait import wait_for
 
 MIGRATION = {"workload": "api", "container": "app", "command": ["./migrate", "up"]}
@@ -151,3 +152,13 @@ def test_job_is_not_reported_but_a_copy_is(scenario, real_cluster, namespace, ku
     watched.watch_until(Finding.objects.exists)
     (finding,) = Finding.objects.all()
     assert "copy" in str(vars(finding))
+
+
+def test_stop_names_the_job_that_keeps_running(scenario, kubectl, namespace, read):
+    create_workload(kubectl, namespace, schedulingGates=[{"name": "example.com/hold"}])
+    before, request = read("deployment/api")["spec"], scenario.request()
+    run_deployment(request.number, worker="first")
+    (job,) = read("jobs")["items"]
+    assert stop(request)["messages"][-1].endswith(f"{namespace} {job['metadata']['name']}")
+    assert "not stopped or undone" in run(request).reason
+    assert read("deployment/api")["spec"] == before

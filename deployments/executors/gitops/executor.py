@@ -205,11 +205,11 @@ class GitOpsExecutor(Executor):
         return Done(f"{work.step(StepType.APPLY).sentence} {verified or unverified}")
 
     def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
-        if not any("pull" in step.record and "landed" in step.record for step in steps):
+        if not any("pull" in step.record for step in steps):
             return []
         return [
             (
-                "The pull request is merged, so its revert is a pull request too. Someone with write "
+                "If the pull request was merged, its revert is a pull request too. Someone with write "
                 "access to the repository may have to merge it."
             )
         ]

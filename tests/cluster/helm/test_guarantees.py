@@ -16,6 +16,7 @@ from releases.actions.create_period import create_calendar_period
 from tests import factories
 from tests.cluster.helm.scenario import FILES, ONE_APPROVAL, drill
 from tests.deployments.scenario import expire_lease, run
+from tests.deployments.stop.support import assert_restored_by_executor, stop
 from tests.support.oci_registry import get_registry, package_chart, requires_registry, unique_path
 from tests.support.wait import wait_for
 
@@ -144,3 +145,15 @@ def test_g4_standard_change_of_a_chart_is_judged_by_its_diff(shop, old, new, cod
 
     assert {row["code"] for row in request.reasons if row.get("findings")} == codes
     assert request.state == ("awaiting_approval" if codes else "queued")
+
+
+def test_stop_restores_a_release_whose_pods_never_start(shop, greeting):
+    shop.install()
+    pod = {"schedulingGates": [{"name": "example.com/hold"}]}
+    request = shop.approve(shop.submit(greeting="new", pod=pod))
+    assert run_deployment(request.number, worker="one")
+    assert greeting() == "new"
+    stop(request)
+    run(request)
+    assert_restored_by_executor(request)
+    assert greeting() == "hello"

@@ -24,6 +24,7 @@ from releases.actions.withdraw import withdraw
 from releases.models import ChangeRequest
 from releases.tasks import sweep as sweep_requests
 from tests import factories
+from tests.deployments.stop.support import stop
 from tests.deployments.trains.scenario import (
     blockers_of,
     deploy,
@@ -251,3 +252,12 @@ def test_a_waiting_member_does_not_delay_an_emergency_change_or_a_rollback(fleet
     deploy(world.approve(emergency, "sofia"))
     deploy(world.approve(roll_back(world.production, reason="Errors.", by=fleet.omar), "sofia"))
     assert not waiting.deployments.exists()
+
+
+def test_stop_of_a_member_stops_the_train(fleet):
+    first, _, last = fleet.requests
+    train = fleet.create([first], [last])
+    assert try_to_start(first)
+    stop(first, lost=True)
+    finish_bake(train)
+    assert (state_of(train), try_to_start(last)) == ("stopped", False)

@@ -11,6 +11,7 @@ from models_registry.workers.registry_sync import apply_pending_alias_updates
 from tests import factories
 from tests.deployments.executors.gitops.scenario import freeze, turn
 from tests.deployments.scenario import get_step_states
+from tests.deployments.stop.support import assert_restored_by_executor, stop
 from tests.models_registry.inventory.helpers import save
 from tests.models_registry.scenario import register_trained_version
 
@@ -190,3 +191,16 @@ def test_retired_model_can_be_rolled_back_but_not_promoted(team, client):
     assert "approved: 2" not in page.text  # the finding about the retirement is not drift
     request = roll_back(team.scenario.production, reason="Broken.", by=factories.person("priya"))
     assert (turn(request).state, team.champion) == ("succeeded", 1)
+
+
+def test_stop_moves_the_alias_back(team, fake_mlflow):
+    team.deploy(1)
+    request = team.request(2)
+    fail(fake_mlflow, 503, only=SET_ALIAS)
+    turn(request)
+    fake_mlflow.faults.clear()
+    team.move(2)  # the write arrived, but its response was lost
+    stop(request)
+    turn(request)
+    assert_restored_by_executor(request)
+    assert team.champion == 1

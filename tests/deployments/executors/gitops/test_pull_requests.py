@@ -11,6 +11,7 @@ from tests.deployments.executors.gitops.scenario import (
     turn,
     use_repository,
 )
+from tests.deployments.stop.support import assert_restored_by_executor, stop
 from tests.support.git_repository import DEPLOYMENT
 
 both_providers = pytest.mark.parametrize("provider", ["github", "gitlab"])
@@ -165,3 +166,19 @@ def test_each_new_gitlab_pipeline_gets_the_status(scenario, forge, opened):
     forge.pipeline = {"id": 3, "sha": merged_result, "ref": "refs/merge-requests/1/merge"}
     turn(opened)
     assert forge.pipeline_statuses == {(2, head): "pending", (3, merged_result): "pending"}
+
+
+def test_stop_closes_it(forge, opened):
+    stop(opened)
+    assert_nothing_changed(opened, forge, "A user stopped")
+    assert_restored_by_executor(opened)
+
+
+def test_stop_reverts_a_merge_that_was_not_noticed_yet(forge, opened):
+    forge.merge()
+    stop(opened)
+    turn(opened)
+    assert "may have to merge" in stop(opened)["messages"][-1]
+    forge.merge()
+    assert turn(opened).state == "failed"
+    assert forge.repository.read("plain/api.yaml") == DEPLOYMENT

@@ -17,6 +17,7 @@ from tests.deployments.executors.gitops.scenario import (
     use_repository,
 )
 from tests.deployments.scenario import run
+from tests.deployments.stop.support import assert_restored_by_executor, stop
 from tests.deployments.targets.watched import start, submit_import
 from tests.support.git_repository import DEPLOYMENT, FILES, IMAGE, KUSTOMIZATION
 from tests.support.programs import find_program
@@ -210,3 +211,15 @@ def test_stopped_deployment_is_reverted_by_a_commit(scenario, forge, api):
     request.deployments.unfinished().update(try_again_at=None)
     assert run(request).reason.endswith("The previous version was restored.")
     assert len(forge.repository.subjects()) == 2
+
+
+def test_stop_reverts_the_commit(scenario, forge, api):
+    use_repository(scenario, forge.url, cluster=scenario.cluster(api.url), namespace="payments")
+    api.kubectl_apply("api", f"{IMAGE}:0.9", replicas=1)
+    request = scenario.request()
+    turn(request)
+    assert forge.repository.read("plain/api.yaml") != DEPLOYMENT
+    stop(request)
+    run(request)
+    assert_restored_by_executor(request)
+    assert forge.repository.read("plain/api.yaml") == DEPLOYMENT

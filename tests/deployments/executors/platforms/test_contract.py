@@ -21,6 +21,7 @@ from tests import factories
 from tests.deployments.executors.gitops.scenario import drill, freeze, turn
 from tests.deployments.executors.platforms.scenario import EXECUTORS
 from tests.deployments.findings.test_leftovers import count_outside_changes
+from tests.deployments.stop.support import assert_restored_by_executor, stop
 
 pytestmark = pytest.mark.parametrize("team", EXECUTORS, indirect=True)
 
@@ -163,3 +164,13 @@ def test_leftover_of_errored_deployment_is_no_outside_change(team):
     team.platform.switch(ArtifactVersion.objects.get(digest=good.digest).uri)
     team.poll()
     assert not get_deployed_state(request.environment_id).doubts
+
+
+def test_stop_restores_the_previous_version(team):
+    first = team.deploy("1")
+    request = team.scenario.request(team.version("2"))
+    team.move_and_die(request)
+    stop(request)
+    team.finish(request)
+    assert_restored_by_executor(request)
+    assert (team.platform.serving, team.poll()) == (first.uri, [])
