@@ -7,7 +7,7 @@ from catalog.models import Environment
 from deployments.executors.registry import get_executor
 from deployments.lifecycle.job_claims import is_claimed_by_job
 from deployments.lifecycle.pipeline_runs import has_pipeline_target
-from deployments.models import Deployment, Stop
+from deployments.models import Deployment, DeploymentState, Stop
 from deployments.models.target import find_target
 from releases.models import ChangeKind
 from releases.states import ChangeRequestState
@@ -59,6 +59,10 @@ class StopPlan:
                 "Gatehouse stops the deployment and restores the previous state. If that fails, it "
                 "submits a rollback in your name."
             )
+        if not self.deployment.environment.deployments.filter(
+            state=DeploymentState.SUCCEEDED
+        ).exists():
+            return "Nothing was deployed here before, so there is no state to restore."
         return (
             "Gatehouse submits a rollback in your name. It can start once this deployment has ended "
             "or is declared lost."

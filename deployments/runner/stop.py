@@ -21,6 +21,10 @@ def stop_and_restore(
     change_request: ChangeRequest, *, reason: str, lost: bool = False, by: User
 ) -> Stop:
     """See ``stop_deployment``. The deployment is stopped even if no rollback can be submitted."""
+    running = change_request.deployments.unfinished().first()
+    if lost and by.is_person and running and not plan_stop(running).restores_itself:
+        # Submit the rollback first. Otherwise a queued promotion could start ahead of it.
+        stop_and_restore(change_request, reason=reason, by=by)
     stop = stop_deployment(change_request, reason=reason, lost=lost, by=by)
     submit_stop_rollback(stop.pk)
     return Stop.objects.get(pk=stop.pk)

@@ -75,5 +75,6 @@ class StopDeploymentPage(ChangeRequestFormPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         stop = stop_and_restore(self.change_request, **fields, by=self.caller)
-        status = "has ended" if stop.deployment.is_finished else "is being stopped"
-        return f"The deployment of {self.change_request.label} {status}."
+        if stop.deployment.is_finished:
+            return f"The deployment of {self.change_request.label} has ended."
+        return "Stop requested. The deployment has not ended yet."

@@ -5,7 +5,7 @@ from dataclasses import replace
 from django.urls import reverse
 
 from catalog.permissions import Permission
-from deployments.lifecycle.stopping import describe_stop, find_stop_plan, plan_stop
+from deployments.lifecycle.stopping import describe_stop, find_stop_plan
 from deployments.models import Deployment, Stop
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.step_notice import NextStep
@@ -32,7 +32,9 @@ def describe_stopping(detail: ChangeRequestDetail) -> NextStep | None:
     if deployment is None or deployment.stopped_at is None:
         return None
     title = "Stopping the deployment"
-    if deployment.tries and plan_stop(deployment).restores_itself:
+    if detail.change_request.awaits_deployer:
+        title = "Do not deploy this release"
+    elif deployment.tries:
         title += ", but the target is not responding"
     return add_stop(NextStep(tone="warn", title=title), deployment.stop)
 

@@ -74,7 +74,8 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
         return Clearance((ended,), is_final=True)
     if state in STARTED_STATES and change_request.deployments.exclude(stopped_at=None).exists():
         ended = Wait.REQUEST_ENDED("{request} was stopped.", request=label).with_advice()
-        return Clearance((ended,), is_final=True)
+        evaluation = evaluate(ChangeContext(change_request, at=now))  # it has the next check's time
+        return Clearance((ended,), is_final=True, evaluation=evaluation)
     if change_request.is_report_only:
         return _check_report_only(change_request, now)
     return _check_enforced(change_request, now)

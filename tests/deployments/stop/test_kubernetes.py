@@ -138,3 +138,12 @@ def test_only_the_running_deployments_images_are_shown_as_deploying(hung, api):
     stop(hung)
     stop(hung, lost=True)
     assert get_statuses() == ["not_approved", "not_approved"]
+
+
+def test_open_rollback_follows_the_executors_restore(deployed, hung, api, before):
+    rollback = roll_back(deployed.staging, reason=REASON, by=on_call(hung.project))
+    stop(hung)
+    api.pause(paused=False)
+    run(hung)
+    assert run(deployed.complete_dry_run(rollback.number)).state == "succeeded"
+    assert api.digests() == {before.digest}

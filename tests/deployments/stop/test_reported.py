@@ -197,3 +197,20 @@ def test_webhook_receiver_gets_the_rollback_once_the_attempt_is_lost(webhook, re
         report_result(deployment.pk, test_webhook.token_of(receiver), result="succeeded")
     run(rollback)
     assert test_webhook.last_payload(receiver)["items"][0]["digest"] == good.digest
+
+
+def test_rollback_is_submitted_before_a_lost_attempt_frees_the_queue(hung):
+    stop(hung, lost=True)
+    events = Event.objects.filter(type__in=["releases.submitted", "deployments.errored"])
+    assert events.latest("pk").type == "deployments.errored"
+
+
+def test_manual_deployment_is_rolled_back_after_a_reported_failure(scenario):
+    scenario.set_executor("manual")
+    good, operator = scenario.request(), factories.member("omar", scenario.project, "operator")
+    submit_manual_result(run(good).pk, result="succeeded", by=operator)
+    deployment = run(scenario.request())
+    rollback = ChangeRequest.objects.get(pk=stop(deployment.change_request)["rollback"])
+    assert run(rollback) is None
+    submit_manual_result(deployment.pk, result="failed", comment="I stopped.", by=operator)
+    assert (run(rollback).state, rollback.release) == ("waiting", good.release)
