@@ -225,7 +225,7 @@ def test_pages_and_api_show_malformed_entries(world, client):
 def test_erasure_tolerates_malformed_manual_verification_events(world):
     world.streams = [world.change.audit_stream]
     insert_malformed_entries(world)
-    assert erase(world.tom).counts == {"attestations": 0}
+    assert erase(world.tom).counts == {"attestations": 0, "reasons for stops": 0}
 
 
 @pytest.mark.parametrize("sealed", ["[]", "5", '{"usr_1": []}', '{"usr_1": {"actor": 5}}'])

@@ -9,7 +9,7 @@ from tests.support.wait import wait_for
 
 __all__ = ["checkout", "deploy", "run", "server"]
 
-WRITE = 'printf %s "$GATEHOUSE_IMAGE" > deployed'
+WRITE = 'printf %s "$GATEHOUSE_IMAGE_PAYMENTS_API" > deployed'
 
 
 def test_stop_ends_a_hung_command_and_the_rollback_restores(deploy, run, checkout):
