@@ -55,6 +55,12 @@ _USAGE_EVENTS: Final[Mapping[str, Collection[str]]] = {
         "releases.rejected",
     },
     Permission.DEPLOY.codename: {"deployments.attested", "deployments.reported"},
+    Permission.HANDLE_INCIDENTS.codename: {
+        "deployments.stop_requested",
+        "deployments.declared_lost",
+        "releases.locked",
+        "releases.unpinned",
+    },
     Permission.ACTIVATE_POLICY.codename: {"releases.policy_activated"},
     EDIT_POLICIES_PERMISSION: {
         "releases.policy_created",

@@ -231,6 +231,9 @@ def close_open_steps(deployment: Deployment, why: str) -> None:
 
 def _queue_auto_rollback(deployment: Deployment) -> None:
     """Queue an automatic rollback request if verification failed and the policy enables it."""
+    if deployment.stopped_at:  # it is the rollback of the user who stopped it
+        enqueue_auto_rollback(deployment.pk)
+        return
     evaluated = get_evaluated_policy(deployment.change_request)
     if deployment.by_freeze or evaluated is None:
         return

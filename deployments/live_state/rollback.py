@@ -178,8 +178,10 @@ def submit_plan(
 
 def find_repeated_rollback(error: DomainError) -> ChangeRequest | None:
     """Return the rollback because of which a submission was refused as a duplicate, if any."""
-    numbers = [error.extra.get("change_request")] if isinstance(error, AlreadyExists) else []
-    return ChangeRequest.objects.filter(pk__in=numbers, kind=ChangeKind.ROLLBACK).first()
+    number = error.extra.get("change_request")
+    if not (isinstance(error, AlreadyExists) and isinstance(number, int)):
+        return None
+    return ChangeRequest.objects.filter(pk=number, kind=ChangeKind.ROLLBACK).first()
 
 
 def _check_risks_were_shown(

@@ -24,6 +24,7 @@ from deployments.views.environments import EnvironmentPage
 from releases.history import DeploymentHistory
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
+from releases.models import ChangeKind
 
 
 class RollBackEnvironment(PageAction, EnvironmentPage):
@@ -40,6 +41,8 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Redirect to the rollback, or to the stopped deployment if its target restores itself."""
         reason, stop, others = fields["reason"], self._find_stop(), self._plan_others()
+        if stop and stop.deployment.change_request.kind == ChangeKind.ROLLBACK:
+            self._stop(stop, reason)  # it must have ended before it can be requested again
         if stop and self._is_stop_enough(stop):
             number = stop.deployment.change_request_id
         else:
@@ -73,11 +76,12 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
 
     def _find_stop(self) -> StopPlan | None:
         """Return the plan for the deployment that the dialog showed, unless it has ended."""
-        if "stop" not in self.request.POST:
+        number = self.request.POST.get("stop") or self.request.POST.get("lost")
+        if not number:
             return None
         require_permission(Permission.HANDLE_INCIDENTS, self.caller, self.environment)
         stop = find_stop_plan(self.environment)
-        is_shown = stop and str(stop.deployment.change_request_id) == self.request.POST["stop"]
+        is_shown = stop and str(stop.deployment.change_request_id) == number
         return stop if is_shown else None
 
     def _is_stop_enough(self, stop: StopPlan) -> bool:

@@ -1,6 +1,6 @@
 """What the open rollback dialog adds: the evaluation of its plan, here and in other environments."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from catalog.access.project_permissions import ProjectPermissions
@@ -34,6 +34,16 @@ class PlanPreview:
     needs_approver: bool
     approvers: str
 
+    def without(self, shown: "PlanPreview") -> "PlanPreview":
+        """Leave out what the dialog already says about its own environment."""
+        messages = {risk.message for risk in shown.risks}
+        return replace(
+            self,
+            risks=[risk for risk in self.risks if risk.message not in messages],
+            migrations=[text for text in self.migrations if text not in shown.migrations],
+            approvers="" if self.approvers == shown.approvers else self.approvers,
+        )
+
 
 class RollbackPreview(NamedTuple):
     own: PlanPreview
@@ -49,13 +59,14 @@ class RollbackPreview(NamedTuple):
 def build_rollback_preview(
     plan: RollbackPlan, environment: Environment, user: User, permissions: ProjectPermissions
 ) -> RollbackPreview:
+    own = _preview(plan, environment, user)
     others: list[tuple[OtherRollback, PlanPreview | None]] = []
     for other in plan_other_rollbacks(environment, plan):
         if other.plan and permissions.has(Permission.SUBMIT_CHANGE, other.environment.pk):
-            others.append((other, _preview(other.plan, other.environment, user)))
+            others.append((other, _preview(other.plan, other.environment, user).without(own)))
         else:
             others.append((other, None))
-    return RollbackPreview(_preview(plan, environment, user), others)
+    return RollbackPreview(own, others)
 
 
 def _preview(plan: RollbackPlan, environment: Environment, user: User) -> PlanPreview:

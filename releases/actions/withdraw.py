@@ -7,8 +7,9 @@ from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.changes.withdrawal import require_may_withdraw
+from releases.errors import IllegalTransition
 from releases.models import ChangeRequest
-from releases.states import ChangeRequestTransition
+from releases.states import STARTED_STATES, ChangeRequestTransition
 from releases.workflow.decisions import clean_comment
 from releases.workflow.transitions import apply_transition
 
@@ -25,6 +26,11 @@ def withdraw(number: int, *, comment: str = "", by: User) -> ChangeRequest:
     """
     change_request = lock_change_request(number)
     require_may_withdraw(change_request, by)
+    if change_request.state in STARTED_STATES:
+        raise IllegalTransition(
+            f"Cannot withdraw {change_request.label} because it is {change_request.state}. To end the "
+            "deployment, select Stop and restore, or run gatehouse stop."
+        )
     comment = clean_comment(comment)
     apply_transition(
         change_request,

@@ -267,7 +267,7 @@ class ReviewForm(forms.Form):
         max_length=MAX_TEXT_LENGTH,
         label="Review notes",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Was the emergency justified? Did the change fix the problem? What follow-up is needed?",
+        help_text="Was the urgency justified? Did the change fix the problem? What follow-up is needed?",
     )
 
 

@@ -97,8 +97,8 @@ def require_reviewed_files(
 
     Args:
         is_recovery: judge by the last known reads where the current ones cannot be determined.
-        is_rollback: ignore environments that began to read these files, so that their commits
-            cannot prevent a rollback.
+        is_rollback: for a protected environment, ignore others that began to read its files, so that
+            their commits cannot prevent its recovery. Anyone could prepare an unprotected one's past.
 
     Raises:
         PermanentError: it could. The message names no other environment or its paths.
@@ -120,7 +120,7 @@ def require_reviewed_files(
         is_lenient = is_recovery or other.environment.retired_at is not None
         problem = (
             _describe_own_reads(target, other)
-            if is_rollback
+            if is_rollback and target.environment.protected
             else describe_unreviewed_overlap(target, other, ignore_unknown=is_lenient)
         )
         if problem:

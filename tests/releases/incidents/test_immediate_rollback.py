@@ -209,3 +209,11 @@ def test_stored_preset_is_offered_the_update(preset):
     former = list_former_documents(preset)[0]
     assert Policy.from_document(former).immediate_rollback is None
     assert get_preset_update(former) == get_policy_presets()[preset]["document"]
+
+
+def test_dialog_repeats_a_rollback_that_is_declared_lost(team):
+    team.ship(team.submit())
+    hung = team.restore()
+    assert team.starts(hung)
+    team.open_dialog(team.ben)[1](lost=hung.number)
+    assert team.ship(ChangeRequest.objects.get(state="queued")).release == team.first.release

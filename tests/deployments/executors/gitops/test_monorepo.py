@@ -7,7 +7,7 @@ import pytest
 from catalog.actions.decide_config_change import approve_config_change, reject_config_change
 from catalog.actions.update_environment import update_environment
 from catalog.errors import NotPermitted
-from catalog.models import User
+from catalog.models import Environment, User
 from catalog.secrets.actions import set_secret
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.gitops.config import Config
@@ -18,6 +18,7 @@ from deployments.executors.port import PermanentError
 from deployments.models import Target
 from deployments.tasks import check_destinations
 from models_registry.models import Finding
+from releases.actions.withdraw import withdraw
 from tests import factories
 from tests.catalog.protection.helpers import approved, proposed
 from tests.deployments.executors.gitops.scenario import HELM, PLAIN, turn
@@ -198,6 +199,10 @@ def test_unreadable_neighbor_blocks_a_promotion_but_no_rollback(scenario, forge,
     good, _ = deploy(scenario), deploy(scenario)
     forge.repository.commit({"lending/kustomization.yaml": "resources: ["})
     assert "may read staging" in scenario.submit().blocking[0]
+    unprotected = scenario.submit(release=good.release, kind="rollback")
+    assert "now reads staging" in unprotected.blocking[0]
+    withdraw(unprotected.number, by=factories.admin())
+    Environment.objects.filter(pk=staging.environment.pk).update(protected=True)
     deploy(scenario, release=good.release, kind="rollback")
 
 
@@ -271,7 +276,7 @@ def test_reconciler_of_a_new_target_blocks_only_that_target(scenario, forge, sta
 
 
 @pytest.mark.slow
-def test_neighbors_commit_does_not_block_a_rollback(scenario, forge, staging, lending):
+def test_neighbors_commit_does_not_block_a_protected_rollback(scenario, forge, staging, lending):
     staging.save()
     good = deploy(scenario)
     before = forge.repository.read("staging/kustomization.yaml")
