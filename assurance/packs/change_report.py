@@ -26,7 +26,7 @@ _MEANINGS: Final = {
     "commits": "IDs of the commits; a long list is shortened",
     "confirmed_by": "Names of those who endorsed the change as the second person",
     "corrections": "Dated discoveries after the deployment, which the other columns include",
-    "deployed_at": "Time the deployment started, or an outside change was detected (UTC)",
+    "deployed_at": "Time the deployment started, or an outside change was detected or reportedly made (UTC)",
     "environment": "Current name of the environment",
     "exception_details": "Descriptions and resolutions of the exceptions",
     "exceptions": f"Any of: {', '.join(ExceptionCode.values)}",

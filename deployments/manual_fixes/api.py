@@ -1,6 +1,7 @@
 """API views for manual fixes."""
 
 from http import HTTPStatus
+from typing import Any
 
 from django.urls import path
 from rest_framework import serializers
@@ -44,7 +45,7 @@ class ManualFixReviewSerializer(StrictSerializer):
     notes = StrictCharField(max_length=MAX_TEXT_LENGTH)
 
 
-class ManualFixSerializer(serializers.Serializer[ManualFix]):
+class ManualFixSerializer(serializers.Serializer[Any]):
     """A self-reported change that was made outside Gatehouse."""
 
     id = serializers.IntegerField()

@@ -15,7 +15,7 @@ _EPILOG = """\
 pipeline commands:
   register, report, release, request, ship, wait, deploy, finish, check, verify,
   status, rollback, withdraw, change-report, doctor, config, can-skip-build,
-  checkout, snapshot
+  checkout, snapshot, stop, unpin, record-fix
 
 files:
   Data and logs:        {layout.home}

@@ -95,7 +95,7 @@ def _advise_on_hotfix(release: Release, environment: Environment) -> str:
     target = production.order_by("position").first() or environment
     page = reverse("releases:new-change-request", args=[environment.project.slug])
     query = urlencode(
-        {"release": release.pk, "environment": target.pk, "kind": ChangeKind.EMERGENCY}
+        {"release": str(release.pk), "environment": str(target.pk), "kind": ChangeKind.EMERGENCY}
     )
     return (
         f"If it is a hotfix, request it for {target.name} as an emergency change: "

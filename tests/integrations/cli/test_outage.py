@@ -11,6 +11,7 @@ from threading import Thread
 
 import pytest
 
+from catalog.actions.update_environment import update_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from devkit.docs.pages import DOCS_DIR
 from integrations.ci_identity.pipelines.snippet import build_snippet
@@ -148,6 +149,19 @@ def test_pipeline_deploys_only_a_stored_build_during_an_outage(create_service, d
 
     good, bad = service.read("builds")
     assert service.read("production") == [good, bad, good, good]
+
+
+@pytest.mark.parametrize("report_only", [False, True])
+def test_triggered_pipeline_prefers_the_stored_build(create_service, down, report_only):
+    service = create_service("dist/orders.tar.gz")
+    trigger = {"kind": "webhook", "address": down, "secret": "orders"}
+    for environment in service.project.environments.all():
+        set_target(
+            environment, TargetSpec(executor="pipeline", trigger=trigger), by=factories.admin()
+        )
+        update_environment(environment, report_only=report_only, by=factories.admin())
+    service.run_pipeline(down, GATEHOUSE_FAIL_OPEN="1")
+    assert service.read("production")[2:] == service.read("builds")[:1]
 
 
 def test_image_is_redeployed_by_the_digest_in_the_log(create_service, down):

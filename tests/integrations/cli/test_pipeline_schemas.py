@@ -35,6 +35,12 @@ def validate(tmp_path, schema, *texts):
     assert result.exit_code == 0, result.output
 
 
+def remove_outage_handling(text):
+    """Only this differs by mode, because an enforced environment gets no new build during an outage."""
+    marks = ("GATEHOUSE_FAIL_OPEN:-", "failed_open", "Gatehouse is down")
+    return [line for line in text.splitlines() if not any(mark in line for mark in marks)]
+
+
 @pytest.mark.parametrize("kind", list(SCHEMAS))
 def test_pipeline_and_its_variants_are_valid(db, tmp_path, kind):
     project = factories.project("shop", environments=[("1-qa", "testing"), ("on", "production")])
@@ -47,7 +53,8 @@ def test_pipeline_and_its_variants_are_valid(db, tmp_path, kind):
     ]
     assert "deploy 1-qa" in texts[0] and "request on --wait" in texts[0]
     update_environment(first, report_only=False, by=factories.admin())
-    assert CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True) == texts[0]
+    texts.append(CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True))
+    assert remove_outage_handling(texts[-1]) == remove_outage_handling(texts[0])
     order = ("request 1-qa --wait --for queued", SIGN_IN, "exec ./deploy.sh 1-qa", "deploy 1-qa")
     assert sorted(order, key=texts[0].index) == list(order)
     project.pipeline_settings["branch"] = "release/1.x"
