@@ -16,6 +16,7 @@ from catalog.permissions import Permission
 from catalog.views.page import PageAction
 from deployments.executors.registry import get_executor
 from deployments.executors.watching import is_watched
+from deployments.findings.kinds import drift, manual_fix, unapproved_image
 from deployments.forms import ReasonForm
 from deployments.inventory.exposure import get_critical_vulnerabilities, with_exposure
 from deployments.lifecycle.stopping import find_stop_plan
@@ -27,7 +28,7 @@ from deployments.observation.artifact_rows import build_artifact_rows
 from deployments.observation.display import get_live_states
 from deployments.observation.location import accepts_snapshots, is_observed
 from deployments.status.health import assess_health, find_restrictions
-from deployments.status.live_status import with_live_status
+from deployments.status.live_status import get_live_status, with_live_status
 from deployments.status.notices import (
     find_pending_aliases,
     find_running_rollbacks,
@@ -146,12 +147,19 @@ class EnvironmentPage(BaseTargetPage):
             )
             if dialog.plan and is_open
             else None,
+            "drifted_from": history.current.after
+            if history.current and self._has_drift()
+            else None,
             "stop_plan": find_stop_plan(self.environment) if history.running else None,
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
             ),
             "environment_url": self.environment_url,
         }
+
+    def _has_drift(self) -> bool:
+        kinds = {drift.KIND.name, manual_fix.KIND.name, unapproved_image.KIND.name}
+        return any(row["kind"] in kinds for row in get_live_status(self.environment).findings)
 
     def _has_permission(self, permission: Permission) -> bool:
         """Return whether the user has the permission here. Always false in a retired environment."""

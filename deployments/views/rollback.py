@@ -25,6 +25,8 @@ from releases.history import DeploymentHistory
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
 from releases.models import ChangeKind
+from releases.reasons import Risk
+from releases.reasons.findings import RiskFinding
 
 
 class RollBackEnvironment(PageAction, EnvironmentPage):
@@ -55,7 +57,13 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
 
     @property
     def _risks(self) -> list[str] | None:
-        return self.request.POST["risks"].split(",") if "risks" in self.request.POST else None
+        """The findings that the user saw. Whoever declares an attempt lost knows that it failed."""
+        if "risks" not in self.request.POST:
+            return None
+        ids, lost = self.request.POST["risks"].split(","), self.request.POST.get("lost", "")[:18]
+        return (
+            [*ids, RiskFinding.of(Risk.FAILED_ATTEMPT, int(lost)).id] if lost.isdecimal() else ids
+        )
 
     def _submit(self, reason: str) -> int:
         shown, to = self.request.POST.get("shown", ""), self.request.POST.get("to", "")

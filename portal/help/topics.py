@@ -95,7 +95,7 @@ HELP_TOPICS: Final = {
     "releases:edit-policy": "reference/policy",
     "deployments:": "integrations/deployment-targets",
     "deployments:cluster": "administration/clusters",
-    "manual_fixes:": "guides/outside-changes#record-a-manual-fix",
+    "manual_fixes:": "guides/rollback#record-a-manual-fix",
     "deployments:environment": "guides/drift",
     "deployments:finding": "guides/drift#resolve-drift",
     "deployments:measured": "guides/monitoring-rules#see-a-metrics-history",

@@ -45,7 +45,7 @@ _REQUESTS: Final = (
     .only(
         "project", "environment", "state", "kind", "requested_at", "blocking", "rules", "held_until",
         "reason", "report_only", "not_applied", "incident", "release__version",
-        "review__due_at", "review__reviewed_at",
+        "is_immediate", "review__due_at", "review__reviewed_at",
         *(f"{user}__{name}" for user in ("requested_by", "review__owner") for name in _USER_FIELDS),
     )
 )  # fmt: skip

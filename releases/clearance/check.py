@@ -72,13 +72,12 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
             "{request} is {state}.", request=label, state=state.label.lower()
         ).with_advice()
         return Clearance((ended,), is_final=True)
-    if state in STARTED_STATES and change_request.deployments.exclude(stopped_at=None).exists():
-        ended = Wait.REQUEST_ENDED("{request} was stopped.", request=label).with_advice()
-        evaluation = evaluate(ChangeContext(change_request, at=now))  # it has the next check's time
-        return Clearance((ended,), is_final=True, evaluation=evaluation)
-    if change_request.is_report_only:
-        return _check_report_only(change_request, now)
-    return _check_enforced(change_request, now)
+    check = _check_report_only if change_request.is_report_only else _check_enforced
+    clearance = check(change_request, now)
+    waits = clearance.evaluation.start.waits if clearance.evaluation else ()
+    if stopped := tuple(reason for reason in waits if reason.code == Wait.REQUEST_ENDED):
+        return Clearance(stopped, is_final=True, evaluation=clearance.evaluation)
+    return clearance
 
 
 def _check_enforced(change_request: ChangeRequest, now: datetime) -> Clearance:

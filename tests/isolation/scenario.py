@@ -49,7 +49,7 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.rollback import roll_back
 from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
-from deployments.models import DeploymentStep, Dispatch, Snapshot, TargetTest
+from deployments.models import Deployment, DeploymentStep, Dispatch, Snapshot, Stop, TargetTest
 from deployments.tasks import sync_vulnerabilities
 from deployments.trains.actions.advance_train import advance_train
 from deployments.trains.actions.control import cancel_train
@@ -274,6 +274,10 @@ def plant_changes(world):
         artifact=world.project.artifacts.first(),
     )
     DeploymentStep.objects.update(sentence=TEXT)
+    deployment = Deployment.objects.filter(environment__project=world.project).first()
+    Stop.objects.create(
+        deployment=deployment, stopped_by=factories.admin(), reason=TEXT, may_need_rollback=False
+    )
     for request in world.project.change_requests.all():
         Dispatch.objects.create(
             change_request=request, state="failed", target_revision=1, detail=TEXT, url=URL

@@ -153,6 +153,8 @@ api/v1/projects/<slug:slug>/archive/
 api/v1/projects/<slug:slug>/unarchive/
 api/v1/projects/<slug:slug>/environments/<slug:name>/model-alias/
 api/v1/projects/<slug:slug>/environments/<slug:name>/policy/
+api/v1/projects/<slug:slug>/environments/<slug:name>/manual-fixes/
+api/v1/projects/<slug:slug>/environments/<slug:name>/manual-fixes/<int:pk>/review/
 api/v1/projects/<slug:slug>/environments/<slug:name>/rollback/
 api/v1/projects/<slug:slug>/environments/<slug:name>/snapshots/
 api/v1/projects/<slug:slug>/environments/<slug:name>/snapshot-sources/
@@ -319,6 +321,8 @@ projects/<slug:slug>/environments/<slug:name>/settings/snapshots/
 projects/<slug:slug>/environments/<slug:name>/settings/snapshots/token/
 projects/<slug:slug>/environments/<slug:name>/settings/snapshots/<int:pk>/retire/
 projects/<slug:slug>/environments/<slug:name>/retire-artifact/
+projects/<slug:slug>/environments/<slug:name>/manual-fixes/<int:pk>/
+projects/<slug:slug>/environments/<slug:name>/manual-fixes/new/
 projects/<slug:slug>/environments/<slug:name>/rollback/
 projects/<slug:slug>/environments/<slug:name>/seen/
 projects/<slug:slug>/environments/<slug:name>/target/

@@ -9,7 +9,7 @@ from typing import Final
 from catalog.models import Environment
 from integrations.ci_identity.pipelines.plan import PipelinePlan
 
-PROCEDURE: Final = "See docs/guides/outside-changes.md in the manual."
+PROCEDURE: Final = "See docs/guides/rollback.md in the manual."
 _COPY_COMMANDS: Final = {"s3": "aws s3 cp {} {}", "gs": "gcloud storage cp {} {}"}
 _CURL: Final = "curl -fsSL --netrc-optional {} -o {}"
 

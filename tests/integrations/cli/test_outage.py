@@ -25,7 +25,7 @@ __all__ = ["checkout"]
 
 pytestmark = pytest.mark.slow
 
-GUIDE = (DOCS_DIR / "guides/outside-changes.md").read_text()
+GUIDE = (DOCS_DIR / "guides/rollback.md").read_text().partition("## Record a manual fix")[2]
 RECORD, REDEPLOY_FILES, REDEPLOY_IMAGE, UNDO = re.findall(r"```sh\n(.*?)```", GUIDE, re.DOTALL)
 SCRIPTS = {
     "build.sh": """

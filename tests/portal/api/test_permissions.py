@@ -203,6 +203,16 @@ PROJECT_WRITES = {
         "projects/payments/environments/staging/import/",
         {"reason": "onboarding"},
     ),
+    "manual_fixes_create": (
+        "POST",
+        "projects/payments/environments/staging/manual-fixes/",
+        {"reason": "broken"},
+    ),
+    "manual_fixes_review": (
+        "POST",
+        "projects/payments/environments/staging/manual-fixes/1/review/",
+        {"outcome": "accepted", "notes": "needed"},
+    ),
     "environments_unpin": (
         "POST",
         "projects/payments/environments/staging/unpin/",

@@ -478,7 +478,9 @@ def test_resubmission_keeps_the_links_and_the_token(set_up):
     set_up("environments", reached="manual")
     [link] = set_up("people", reviewer="ada@example.com").context["invitation_links"]
     assert "already invited" in page_text(set_up("people", reviewer="ada@example.com"))
-    assert Project.objects.get(slug="orders").invitations.get() == link.invitation
+    assert (
+        Project.objects.get(slug="orders").invitations.get(role__slug="security") == link.invitation
+    )
     tokens = ApiToken.objects.filter(user__username="orders-ci")
     for _ in range(2):
         set_up("pipeline", system="shell")
@@ -488,10 +490,11 @@ def test_resubmission_keeps_the_links_and_the_token(set_up):
     assert tokens.count() == 2
 
 
-def test_person_with_two_invitations_counts_once(set_up):
+def test_person_with_several_invitations_counts_once(set_up):
     set_up("environments", reached="manual")
     set_up("policy")
     set_up("people", reviewer="ada@example.com")
     page = set_up("people", members="ada@example.com")
-    assert Project.objects.get(slug="orders").invitations.count() == 2
+    roles = Project.objects.get(slug="orders").invitations.values_list("role__slug", flat=True)
+    assert sorted(roles) == ["developer", "on-call", "release-manager", "security"]
     assert "2 people, including 1 invited" in page_text(page)

@@ -1,11 +1,14 @@
 """Under every production preset, one approver is enough for a rollback."""
 
 import json
+from datetime import timedelta
 
 import pytest
+from django.db.models import F
 
 from deployments.runner.deploy import run_deployment
 from integrations.ci_gates.actions.check_gate import check_gate
+from releases.models import EnvironmentState
 from releases.policy.document import Policy
 from releases.policy_presets import get_policy_presets
 from tests.releases.approvals.duties.helpers import trivy
@@ -24,11 +27,12 @@ def test_one_approver_meets_the_rollback_rule(preset):
 
 
 @pytest.mark.parametrize("preset", ["soc-2", "pci-dss"])
-def test_only_vulnerabilities_that_already_run_let_a_rollback_through(db, preset):
+def test_only_vulnerabilities_that_already_run_let_a_rollback_to_an_old_state_through(db, preset):
     team = Team(preset=preset, roles=[("sofia", "security"), ("rita", "risk")])
     old, new = (scan(team, team.build("cai")) for _ in range(2))
     first = team.ship(team.request(old))
     team.ship(team.request(new))
+    EnvironmentState.objects.update(finished_at=F("finished_at") - timedelta(days=4))
     scan(team, old, "CVE-2026-1", "CVE-2026-2")
     scan(team, new, "CVE-2026-1")
     rollback = team.roll_back(first, by=team.ann)

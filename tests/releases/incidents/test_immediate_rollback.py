@@ -1,6 +1,7 @@
 import pytest
 from django.utils import timezone
 
+from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
 from releases.actions.lock_environment import lock_environment
 from releases.actions.reject import reject
 from releases.actions.review_emergency import review_emergency
@@ -217,3 +218,9 @@ def test_dialog_repeats_a_rollback_that_is_declared_lost(team):
     assert team.starts(hung)
     team.open_dialog(team.ben)[1](lost=hung.number)
     assert team.ship(ChangeRequest.objects.get(state="queued")).release == team.first.release
+
+
+def test_dialog_offers_to_undo_only_a_recorded_fix(team):
+    record_manual_fix(team.production, reason="Edited a file.", by=team.ben)
+    assert f"redeploy {team.first.release.version}" in team.open_dialog(team.ben)[0]
+    assert team.restore(to=team.first.label).state == "queued"

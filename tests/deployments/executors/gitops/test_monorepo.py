@@ -199,10 +199,6 @@ def test_unreadable_neighbor_blocks_a_promotion_but_no_rollback(scenario, forge,
     good, _ = deploy(scenario), deploy(scenario)
     forge.repository.commit({"lending/kustomization.yaml": "resources: ["})
     assert "may read staging" in scenario.submit().blocking[0]
-    unprotected = scenario.submit(release=good.release, kind="rollback")
-    assert "now reads staging" in unprotected.blocking[0]
-    withdraw(unprotected.number, by=factories.admin())
-    Environment.objects.filter(pk=staging.environment.pk).update(protected=True)
     deploy(scenario, release=good.release, kind="rollback")
 
 
@@ -283,6 +279,10 @@ def test_neighbors_commit_does_not_block_a_protected_rollback(scenario, forge, s
     deploy(scenario)
     forge.repository.commit(READS_STAGING)
     assert "now reads staging" in scenario.submit(kind="emergency").blocking[0]
+    unprotected = scenario.submit(release=good.release, kind="rollback")
+    assert "now reads staging" in unprotected.blocking[0]
+    withdraw(unprotected.number, by=factories.admin())
+    Environment.objects.filter(pk=staging.environment.pk).update(protected=True)
     deploy(scenario, release=good.release, kind="rollback")
     assert forge.repository.read("staging/kustomization.yaml") == before
     assert lending.findings() == 1

@@ -98,7 +98,7 @@ def test_rollback_keeps_its_rules_and_warns(team, path, is_crossed):
         "It crosses changes to migrations/2.sql",
     )
     assert (warning in team.browser(team.ann).get(url).text) == is_crossed
-    request = team.roll_back(team.first, by=team.ann)
+    request = team.roll_back(team.first, by=team.ben)
     assert get_rules(request) == ["rollback"]
     assert (warning in str(request.risks)) == is_crossed
     team.ship(request)

@@ -35,7 +35,7 @@ def test_a_team_in_which_everyone_commits_can_ship_revert_and_roll_back(db, size
     team.ship(team.request(team.build(*names, "contractor", " ".join(names)), by=by))
     revert = team.ship(team.request(team.build("ann", by=by), by=by))
     team.ship(team.request(team.build(*names), by=by, kind="emergency", reason="An outage."))
-    rollback = team.ship(team.roll_back(revert, by=team.ann))
+    rollback = team.ship(team.roll_back(revert, by=team.ben))
     assert rollback.approvals.count() == 1
 
 

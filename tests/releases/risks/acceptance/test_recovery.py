@@ -5,6 +5,7 @@ import pytest
 from integrations.ci_gates.actions.check_gate import check_gate
 from releases.clearance import check_clearance
 from tests.deployments.inventory.reports import LOG4SHELL, trivy
+from tests.releases.incidents.team import WITH_APPROVER
 from tests.releases.risks.acceptance.team import CACHE, DATABASE, PATCHES, plan, read_hidden_fields
 
 ENVIRONMENT = "/projects/orders/environments/production/"
@@ -103,7 +104,8 @@ def test_rollback_from_the_api_names_its_requester(make_team):
     [
         ({"rollback": FREE, "deployed": [trivy(LOG4SHELL)]}, False),
         ({"rollback": FREE}, True),
-        ({"deployed": [trivy(LOG4SHELL)]}, True),
+        ({"deployed": [trivy(LOG4SHELL)]}, False),
+        ({"rollback": WITH_APPROVER, "deployed": [trivy(LOG4SHELL)]}, True),
     ],
 )
 def test_dialog_that_has_not_loaded_its_risks_accepts_none(make_team, options, is_submitted):

@@ -3,6 +3,7 @@
 import pytest
 
 from deployments.live_state.rollback import roll_back
+from tests.releases.incidents.team import WITH_APPROVER
 
 RULES = [
     {"name": "engineering", "roles": ["developer"], "required": 1},
@@ -53,7 +54,7 @@ CODES = [cause.__name__ for cause in NEEDS_APPROVER]
 @pytest.mark.parametrize("is_free", [True, False])
 @pytest.mark.parametrize("cause", NEEDS_APPROVER)
 def test_requester_or_an_approver_accepts_the_risk(make_team, cause, is_free):
-    team = make_team(4, approvals=RULES, **{"rollback": {"approvals": []}} if is_free else {})
+    team = make_team(4, approvals=RULES, rollback={"approvals": []} if is_free else WITH_APPROVER)
     request, reviewer = cause(team), {"username": "ann", "coverage": "covered"}
     if NEEDS_APPROVER[cause] or not is_free:
         assert not team.starts(request)
