@@ -29,9 +29,7 @@ DERIVED_TABLES.append("deployments.inventory.table:INVENTORY")
 
 @STATEMENT_TARGET.register
 def _load_statement_target() -> TargetDescriber:
-    from deployments.lifecycle.stop_blocker import STOPPED_DEPLOYMENT_BLOCKER
-from releases.blockers import register_blocker_source
-from deployments.targets.approval_statement import get_statement_target
+    from deployments.targets.approval_statement import get_statement_target
 
     return get_statement_target
 
@@ -111,4 +109,3 @@ def _load_lineage_section() -> SectionProvider:
     from deployments.lineage.section import lineage_section
 
     return lineage_section
-register_blocker_source(STOPPED_DEPLOYMENT_BLOCKER)
