@@ -13,7 +13,7 @@ from catalog.models import ArtifactVersion, Environment, Tier
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.history.stored_changes import DeployedChange, DeployedItem
 from releases.history.timeline import COMMIT, DeploymentHistory, Revision
-from releases.models import ChangeKind, ChangeRequest
+from releases.models import AttemptOutcome, ChangeKind, ChangeRequest
 from releases.states import APPROVED_STATES, STARTED_STATES, ChangeRequestState
 
 _RESTORE_STEP: Final = "put_back"
@@ -41,11 +41,7 @@ class RollbackElsewhere(NamedTuple):
     undone: int
     number: int
     at: datetime
-    is_complete: bool
-
-    @property
-    def status(self) -> str:
-        return "was rolled back" if self.is_complete else "is being rolled back"
+    status: str = "was rolled back"
 
     @property
     def message(self) -> str:
@@ -103,18 +99,21 @@ def _find_rollback(
     revision = max(_find_revisions(history, version), key=_get_position, default=None)
     if revision and (by := revision.undone_by):
         undone = revision.change.number
-        return RollbackElsewhere(
-            name, str(version), undone, by.number, by.deployed_at, is_complete=True
-        )
+        return RollbackElsewhere(name, str(version), undone, by.number, by.deployed_at)
     changes = [revision.change] if revision else _find_attempts(history, version)
     for change in changes:
         rollback = rollbacks.get(change.number)
         # A finished rollback that left the revision in place was about another artifact.
         if rollback is None or (revision and rollback.deployed_at):
             continue
-        is_complete = bool(rollback.deployed_at) or rollback.pk == change.number
-        return RollbackElsewhere(
-            name, str(version), change.number, rollback.pk, rollback.state_since, is_complete
+        row = RollbackElsewhere(
+            name, str(version), change.number, rollback.pk, rollback.state_since
+        )
+        if rollback.deployed_at or change.outcome == AttemptOutcome.RESTORED:
+            return row
+        has_failed = rollback.state in _FAILED
+        return row._replace(
+            status="could not be rolled back" if has_failed else "is being rolled back"
         )
     return None
 

@@ -15,6 +15,7 @@ from catalog.models import ApiToken, Role
 from catalog.protection.errors import ApprovalRequired
 from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
+from releases.actions.review_emergency import review_emergency
 from releases.actions.save_policy_version import save_policy_version
 from releases.models import ChangeRequest, Review
 from tests import factories
@@ -52,7 +53,8 @@ def test_team_with_only_production_has_no_exceptions():
         assert "No production changes in this period." in result.missing
     team.ship(first)
     team.ship(team.request(team.build("ben"), chart))
-    team.ship(team.roll_back(first, by=team.ann))
+    rollback = team.ship(team.roll_back(first, by=team.ann))
+    review_emergency(rollback.number, outcome="accepted", notes="Needed.", by=team.ben)
 
     results = run_checks(list(get_all_checks().values()), ControlScope(projects=None), whole=True)
     assert [name for name, result in results.items() if result.exceptions] == []
