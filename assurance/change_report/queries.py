@@ -84,6 +84,8 @@ SELECT to_json(row)::text FROM (
                 cr.is_immediate, (SELECT json_build_object('outcome', outcome, 'by', reviewed_by_id,
                         'is_late', coalesce(reviewed_at, statement_timestamp()) > due_at)
                     FROM releases_review WHERE change_request_id = cr.number AND cr.is_immediate) AS review,
+                (SELECT stopped_at IS NOT NULL FROM deployments_deployment WHERE id = c.deployment)
+                    AS was_stopped,
                 {NOT_APPLIED_SQL} AS not_applied,
                 ARRAY(SELECT jsonb_array_elements_text(s.record -> '{FILE_WARNINGS_KEY}')
                     FROM deployments_deploymentstep s WHERE s.deployment_id = c.deployment) AS file_warnings,

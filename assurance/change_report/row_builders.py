@@ -89,6 +89,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
     ]
     notes = {
         _describe_immediate_rollback(record, people): record["is_immediate"],
+        "A user stopped the deployment.": record["was_stopped"],
         describe_holds(record["holds"]): record["holds"],
         **dict.fromkeys(_describe_risks(record, people), True),
         **dict.fromkeys(record["file_warnings"], True),
@@ -234,9 +235,9 @@ def _add_manual_fix(row: ReportRow, fix: Record, people: People) -> ReportRow:
         f"{datetime.fromisoformat(fix[name]).astimezone(UTC):%Y-%m-%d %H:%M} UTC"
         for name in ("fixed_at", "recorded_at")
     )
-    review = ChangeException(
-        ExceptionCode.EMERGENCY, fix["review"], people.get(fix["reviewed_by_id"]), fix["notes"]
-    )
+    reviewer = people.get(fix["reviewed_by_id"])
+    late = ChangeException(ExceptionCode.REVIEW_OVERDUE, fix["review"], reviewer, fix["notes"])
+    review = f"{fix['review']} {reviewer.name}: {fix['notes']}" if reviewer else fix["review"]
     return replace(
         row,
         version=fix["version"],
@@ -244,8 +245,11 @@ def _add_manual_fix(row: ReportRow, fix: Record, people: People) -> ReportRow:
         tickets=[fix["incident"]] if fix["incident"] else [],
         authors=[people[fix["recorded_by_id"]]],
         independent=Independence.NO,
-        exceptions=[*row.exceptions, review],
-        notes=[f"Self-reported manual fix, made on {fixed_at} and recorded on {recorded_at}."],
+        exceptions=[*row.exceptions, late] if fix["is_late"] else row.exceptions,
+        notes=[
+            f"Self-reported manual fix, made on {fixed_at} and recorded on {recorded_at}.",
+            review,
+        ],
     )
 
 

@@ -59,7 +59,8 @@ def build_outside_changes_sql(tier_until: str = "f.found_at") -> str:
     """
     return f"""
 SELECT f.id AS finding, {_AT_SQL} AS at, f.found_at, p.slug AS project, en.name AS environment,
-    f.kind, to_jsonb(fix) || jsonb_build_object('review', {REVIEW_STATUS_SQL}) AS manual_fix,
+    f.kind, to_jsonb(fix) || jsonb_build_object('review', {REVIEW_STATUS_SQL},
+        'is_late', coalesce(fix.reviewed_at, statement_timestamp()) > fix.review_due_at) AS manual_fix,
     coalesce(m.name, nullif(a.registry_name, ''), a.name, f.place) AS service, f.sentence, f.state,
     f.settled_at, f.settled_by_id, f.comment, f.model_id,
     f.facts ? '{SUPERSEDED_KEY}' OR f.comment = '{_LEGACY_SUPERSEDED_COMMENT}' AS is_superseded,

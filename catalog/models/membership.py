@@ -13,6 +13,8 @@ from catalog.models.project import SLUG_VALIDATOR, Environment, Project
 if TYPE_CHECKING:
     from datetime import datetime
 
+    from catalog.models.user import User
+
 
 class Team(models.Model):
     """A group of users who are assigned roles together."""
@@ -91,6 +93,14 @@ class Role(models.Model):
 
 class MembershipQuerySet(models.QuerySet["Membership"]):
     """Queries for memberships."""
+
+    def of_user_in(self, user: "User", environment: Environment) -> "MembershipQuerySet":
+        """Return those of the user and their teams that cover the environment."""
+        return self.filter(
+            models.Q(user=user) | models.Q(team__members=user),
+            models.Q(environments=None) | models.Q(environments=environment),
+            project=environment.project_id,
+        )
 
     def active(self, at: "datetime | None" = None) -> "MembershipQuerySet":
         """Return the memberships that are active at ``at`` (default: now)."""

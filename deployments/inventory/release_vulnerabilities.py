@@ -9,7 +9,7 @@ from django.db.models import Q
 
 from catalog.models import ArtifactVersion
 from deployments.advisories.ecosystems import find_scope
-from deployments.advisories.models import Feed, FeedSettings
+from deployments.advisories.models import ExploitedVulnerability, Feed, FeedSettings
 from deployments.inventory.acceptances import FindingIndex, load_acceptances
 from deployments.inventory.assessment import Assessment, Assessor
 from deployments.inventory.feed_matches import load_matches
@@ -49,7 +49,8 @@ def find_missing_feeds(context: ChangeContext) -> list[str]:
 def find(context: ChangeContext) -> list[KnownVulnerability]:
     """Return the critical, high and exploited findings of scans, and the feeds' urgent matches."""
     reports = context.reports
-    if not (context.exposure.uses_feeds or reports.severe_findings or reports.adverse):
+    has_findings = reports.severe_findings or reports.adverse
+    if not (context.exposure.uses_feeds or has_findings or context.restored):
         return []
     requested, deployed = _load_items(context)
     assessor = _load_assessor(context, [*requested.values(), *deployed.values()])
@@ -137,12 +138,27 @@ def _load_assessor(context: ChangeContext, items: Sequence[RunningArtifact]) -> 
         if not involvement.reason(row.settled_by_id or 0, context.at)
     ]
     return Assessor(
-        load_findings(items),
+        _load_scanned(context, items),
         {**load_matches(matched), **previewed},
         load_statements(items),
         load_waivers(items),
         FindingIndex(acceptances),
     )
+
+
+def _load_scanned(
+    context: ChangeContext, items: Sequence[RunningArtifact]
+) -> Mapping[int, Sequence[IndexedFinding]]:
+    """Most scanners do not say what is exploited. That decides whether a rollback needs an approver."""
+    by_report = load_findings(items)
+    if not (context.restored and context.exposure.uses_feeds):
+        return by_report
+    names = {row.name for rows in by_report.values() for row in rows}
+    exploited = ExploitedVulnerability.objects.in_bulk(names)
+    return {
+        pk: [row._replace(is_exploited=True) if row.name in exploited else row for row in rows]
+        for pk, rows in by_report.items()
+    }
 
 
 def _compare(
@@ -194,6 +210,8 @@ def _get_levels(finding: IndexedFinding) -> frozenset[str]:
         "high": finding.severity in SEVERE,
         "critical": finding.severity == "critical",
         "known_exploited": finding.is_exploited,
-        "malware": finding.is_from_feed and finding.match and finding.match.is_malware,
+        "malware": finding.match.is_malware
+        if finding.is_from_feed and finding.match
+        else finding.reported_id.startswith("MAL-"),
     }
     return frozenset(level for level, is_reached in levels.items() if is_reached)

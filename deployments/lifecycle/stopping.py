@@ -112,6 +112,9 @@ def describe_stop(stop: Stop) -> list[str]:
     if stop.rollback:
         state = stop.rollback.get_state_display().lower()
         messages.append(f"The rollback is {stop.rollback.label} ({state}).")
+        messages += [*stop.rollback.blocking, *stop.rollback.held_by]
+    if stop.deployment.change_request.kind == ChangeKind.ROLLBACK:
+        messages.append("A stopped rollback is not repeated. To reach its state, roll back again.")
     if stop.rollback_error:
         messages.append(f"No rollback was submitted. {stop.rollback_error}")
     return messages

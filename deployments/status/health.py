@@ -268,7 +268,10 @@ def _describe_finding(finding: Mapping[str, Any]) -> Condition:
         if finding["model"]
         else reverse("deployments:finding", args=[finding["pk"]])
     )
-    return Condition("drift" if is_drift else "finding", style, finding["sentence"], url, action)
+    message = finding["sentence"]
+    if finding.get("fix") and finding["kind"] != MANUAL_FIX.name:
+        message += " This was recorded as a manual fix."
+    return Condition("drift" if is_drift else "finding", style, message, url, action)
 
 
 def _assess_verification(

@@ -47,6 +47,7 @@ _LIVE_STATUS: Final = JSONObject(
                 sentence="sentence",
                 model="model",
                 artifact="facts__artifact",
+                fix="manual_fix",
                 version="facts__version",
             )
         )

@@ -48,7 +48,7 @@ from releases.changes.list_rows import (
     get_change_request_url,
     summarize_blockers,
 )
-from releases.changes.pinning import describe_who_can_unpin
+from releases.changes.responders import describe_who_can_unlock, describe_who_can_unpin
 from releases.forms.calendar import LockForm
 from releases.history import DeploymentHistory
 from releases.history.rollback_links import DEFAULT_STATE, get_rollback_url
@@ -147,9 +147,7 @@ class EnvironmentPage(BaseTargetPage):
             )
             if dialog.plan and is_open
             else None,
-            "drifted_from": history.current.after
-            if history.current and self._has_drift()
-            else None,
+            "drift_finding": self._find_drift(),
             "stop_plan": find_stop_plan(self.environment) if history.running else None,
             "rollback_approvers": describe_required_approvals(
                 policy, baselines, ChangeKind.ROLLBACK
@@ -157,9 +155,10 @@ class EnvironmentPage(BaseTargetPage):
             "environment_url": self.environment_url,
         }
 
-    def _has_drift(self) -> bool:
+    def _find_drift(self) -> int | None:
         kinds = {drift.KIND.name, manual_fix.KIND.name, unapproved_image.KIND.name}
-        return any(row["kind"] in kinds for row in get_live_status(self.environment).findings)
+        findings = get_live_status(self.environment).findings
+        return next((row["pk"] for row in findings if row["kind"] in kinds), None)
 
     def _has_permission(self, permission: Permission) -> bool:
         """Return whether the user has the permission here. Always false in a retired environment."""
@@ -217,15 +216,17 @@ class EnvironmentPage(BaseTargetPage):
         now = timezone.now()
         calendar = load_environment_calendar(self.environment, at=now)
         restrictions = find_restrictions(self.environment, calendar, now)
+        lock = calendar.lock
+        may_unlock = may_lock and lock is not None and self._may_remove(lock.pk)
+        needs_advice = lock and not may_unlock and "rollback" in self.request.GET
         return {
+            "unlock_advice": describe_who_can_unlock(self.environment) if needs_advice else "",
             "restriction_badges": list(dict.fromkeys(item.style for item in restrictions)),
             "holds": [
                 item.message for item in restrictions if item.kind not in {"pin", "report_only"}
             ],
             "lock": calendar.lock,
-            "may_unlock": may_lock
-            and calendar.lock is not None
-            and self._may_remove(calendar.lock.pk),
+            "may_unlock": may_unlock,
             "lock_form": LockForm() if may_lock and calendar.lock is None else None,
         }
 

@@ -1,7 +1,10 @@
 """What the open rollback dialog adds: the evaluation of its plan, here and in other environments."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple
+
+from django.utils.text import Truncator
 
 from catalog.access.project_permissions import ProjectPermissions
 from catalog.models import Environment, User
@@ -13,6 +16,7 @@ from deployments.live_state.rollback_everywhere import OtherRollback, plan_other
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.forms.shown_risks import format_shown_findings
 from releases.history.rollback_plans import RollbackPlan
+from releases.models import ChangeRequest
 from releases.reasons import ApprovalNeed, Reason
 from releases.reasons.reason import list_finding_ids
 from releases.simulation.dry_run import simulate_rollback
@@ -25,14 +29,16 @@ class PlanPreview:
     Attributes:
         stops: its blockers, and the freezes and locks that it would wait for.
         approvers: a sentence about who must approve, and why.
+        requested: an open rollback to the same state.
     """
 
     risks: list[Reason]
     finding_ids: list[str]
     stops: list[Reason]
-    migrations: list[str]
+    warnings: list[str]
     needs_approver: bool
     approvers: str
+    requested: ChangeRequest | None
 
     def without(self, shown: "PlanPreview") -> "PlanPreview":
         """Leave out what the dialog already says about its own environment."""
@@ -40,7 +46,7 @@ class PlanPreview:
         return replace(
             self,
             risks=[risk for risk in self.risks if risk.message not in messages],
-            migrations=[text for text in self.migrations if text not in shown.migrations],
+            warnings=[text for text in self.warnings if text not in shown.warnings],
             approvers="" if self.approvers == shown.approvers else self.approvers,
         )
 
@@ -73,14 +79,43 @@ def _preview(plan: RollbackPlan, environment: Environment, user: User) -> PlanPr
     evaluation = simulate_rollback(plan, environment, by=user)
     risks = [row for row in evaluation.find_risks() if row.findings]
     is_enforced = not environment.report_only
+    approvers = _describe_approvers(evaluation) if is_enforced and evaluation.policy else ""
+    requested = (
+        environment.change_requests.open().filter(restores=plan.state.after.state_id).first()
+    )
+    if requested:
+        approvers = _describe_open_request(requested, user)
     return PlanPreview(
         risks=[risk for risk in risks if risk.code not in SHOWN_WITH_PLAN],
         finding_ids=list_finding_ids(risks),
         stops=[*evaluation.blockers, *evaluation.start.waits] if is_enforced else [],
-        migrations=list(find_crossed_migrations(plan)),
+        warnings=[*find_crossed_migrations(plan), *_find_manual_fixes(plan, environment)],
         needs_approver=is_enforced and bool(evaluation.review.rules),
-        approvers=_describe_approvers(evaluation) if is_enforced and evaluation.policy else "",
+        approvers=approvers,
+        requested=requested,
     )
+
+
+def _find_manual_fixes(plan: RollbackPlan, environment: Environment) -> Iterator[str]:
+    """A recorded fix changes no stored state, so the state that needed it still counts as good."""
+    numbers = [plan.state.sources[pk].number for pk in plan.artifact_ids]
+    fixes = environment.manual_fixes.filter(
+        deployment__change_request__in=numbers, artifact__in=plan.artifact_ids
+    )
+    for reason in dict.fromkeys(fixes.values_list("reason", flat=True)):
+        yield (
+            "This state needed a manual fix, which the rollback does not include: "
+            f"“{Truncator(reason).chars(200)}”"
+        )
+
+
+def _describe_open_request(request: ChangeRequest, user: User) -> str:
+    state = (
+        "waits for your approval"
+        if user.pk in request.waiting_for
+        else f"is {request.get_state_display().lower()}"
+    )
+    return f"{request.label} already requests this state, and {state}."
 
 
 def _describe_approvers(evaluation: ChangeRequestEvaluation) -> str:

@@ -699,6 +699,7 @@ class ApiClient:
         etag: str = "",
         anonymous: bool = False,
         is_csv: bool = False,
+        is_empty: bool = False,
         hold: float = 0,
     ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
@@ -708,6 +709,7 @@ class ApiClient:
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
             is_csv: expect CSV instead of JSON.
+            is_empty: expect 204 No Content.
             hold: the seconds for which the server may hold the request. If a proxy ends such a
                 request, this raises ``PollCutError`` instead of retrying.
         """
@@ -724,7 +726,7 @@ class ApiClient:
         is_expected = (
             response.headers.get("content-type", "").startswith("text/csv")
             if is_csv
-            else response.json() is not None
+            else response.json() is not None or (is_empty and response.status == 204)
         )
         if response.status == 304 or (response.status < 300 and is_expected):
             self._has_responded = True
@@ -4402,7 +4404,7 @@ def handle_stop(client: ApiClient, args: argparse.Namespace) -> int:
 def handle_unpin(client: ApiClient, args: argparse.Namespace) -> int:
     """Let promotions resume after a rollback."""
     path = f"{client.project_path}environments/{args.environment}/unpin/"
-    client.request("POST", path, body=json.dumps({"reason": args.reason}).encode())
+    client.request("POST", path, body=json.dumps({"reason": args.reason}).encode(), is_empty=True)
     client.console.info(f"{args.environment} was unpinned.")
     return EXIT_SUCCESS
 

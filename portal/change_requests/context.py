@@ -292,6 +292,8 @@ def _get_old_label(detail: ChangeRequestDetail) -> str:
 def _get_new_label(detail: ChangeRequestDetail) -> str:
     if detail.change_request.deployed_at:
         return "Deployed"
+    if detail.deployment and not detail.is_in_progress:
+        return "Attempted"  # some of it may be running
     return "Proposed" if detail.is_in_progress else "Not deployed"
 
 

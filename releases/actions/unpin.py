@@ -12,8 +12,8 @@ from catalog.models import Environment, User
 from catalog.permissions import Permission, has_permission, require_permission
 from common.governance import Exemption, governed
 from releases.audit_events import ReleaseEvent
-from releases.changes.pinning import describe_who_can_unpin
 from releases.changes.reevaluation import mark_for_evaluation
+from releases.changes.responders import describe_who_can_unpin
 from releases.models import Pin
 from releases.protection.lifted_blocks import record_lifted_restriction
 

@@ -16,8 +16,10 @@ RUN_WAITING_WINDOW: Final = timedelta(minutes=2)
 """On a pipeline target, a request keeps its place for this long after a run last waited for it."""
 
 # Only a run can start a request for a pipeline target. Without one, it would block the queue for good.
+# A rollback still holds promotions, as its pin will: they usually include what it undoes.
 _OTHER_CAN_START: Final = f"""(
     other.run_waiting_at > statement_timestamp() - interval '{RUN_WAITING_WINDOW.seconds} seconds'
+    OR other.undoes_id IS NOT NULL AND cr.kind = 'promotion'
     OR EXISTS (
         SELECT FROM deployments_dispatch dispatch
         WHERE dispatch.change_request_id = other.number AND dispatch.state = 'started'

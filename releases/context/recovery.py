@@ -40,11 +40,7 @@ class RecoveryFacts(FactGroup):
             return set()
         if set(change.people.get_issuers(request.confirmation_ids).values()) - {person.pk}:
             return set()
-        memberships = Membership.objects.active(change.at).filter(
-            Q(user=person) | Q(team__members=person),
-            Q(environments=None) | Q(environments=change.environment),
-            project=change.project,
-        )
+        memberships = Membership.objects.active(change.at).of_user_in(person, change.environment)
         return set(memberships.values_list("role__slug", flat=True))
 
     @fact

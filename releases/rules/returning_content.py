@@ -16,8 +16,10 @@ def find_refused_commits(context: ChangeContext) -> list[Reason]:
         # An unchanged item is part of every approved release, which says nothing about its commit.
         is_added = version.commit in context.release_history.commits
         if is_rolled_back:
+            was_deployed = any(row.number == number and row.deployed_at for row in builds)
             reason = Risk.REFUSED_COMMIT(
-                "It brings back commit {commit:.8} of CR-{change_request}, which was rolled back.",
+                "It brings back commit {commit:.8} of CR-{change_request}, which was rolled back"
+                + ("." if was_deployed else " or stopped."),
                 commit=commit,
                 change_request=number,
             )

@@ -49,7 +49,7 @@ def play_history(team, chance):
         if report == FAILED:
             team.waive(request, by=team.sam)
         deployed.append(team.ship(team.refresh(request)))
-    team.ship(team.roll_back(deployed[0], by=team.ann))
+    team.ship(team.roll_back(deployed[0], by=team.ben))
     for environment in (staging, team.production):
         with transaction.atomic():
             open_finding(

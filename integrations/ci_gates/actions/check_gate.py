@@ -9,9 +9,10 @@ from django.db.models import QuerySet
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
-from catalog.errors import InvalidInput, NotFound
-from catalog.models import Environment, User
-from catalog.permissions import Permission, require_permission
+from catalog.errors import InvalidInput, NotFound, NotPermitted
+from catalog.models import Environment, Membership, User
+from catalog.permissions import Permission, has_permission, require_permission
+from catalog.roles import ON_CALL_ROLE
 from common.db.compiled_query import compiled_query
 from common.governance import Exemption, governed
 from deployments.actions.claim import lock_for_deployment_start
@@ -28,6 +29,7 @@ from integrations.ci_gates.models import GateConnection, GateRequest, GateState,
 from integrations.ci_gates.references import parse_change_request_number
 from integrations.ci_gates.registry import get_ci_systems
 from releases.history.outdated_builds import check_not_outdated
+from releases.models import ChangeKind
 
 _DECISIONS: Final = {True: "approved", False: "rejected", None: "pending"}
 
@@ -82,6 +84,7 @@ def check_gate(  # noqa: PLR0913 -- the fields of the API call
     require_permission(Permission.SUBMIT_CHANGE, by, environment)
     if change_request and parse_change_request_number(change_request) is None:
         raise InvalidInput.for_field("change_request", "Use the format CR-12.")
+    _check_on_call_runs_rollback(environment, parse_change_request_number(change_request), by)
     connection = GateConnection.objects.find_for_run(environment.project, system, run)
     connection = connection or _get_or_create_connection(environment, system, run, by=by)
     connection.project = environment.project
@@ -96,6 +99,21 @@ def check_gate(  # noqa: PLR0913 -- the fields of the API call
     )
     gate_input = replace(gate_input, external_id=_resolve_external_id(connection, gate_input))
     return _evaluate(record_gate_request(connection, gate_input, by=by), no_downgrade=no_downgrade)
+
+
+def _check_on_call_runs_rollback(environment: Environment, number: int | None, user: User) -> None:
+    """Whoever runs the job reports its result. On call may do that only to roll back while CI is down."""
+    if not user.is_person or has_permission(user, Permission.DEPLOY, environment):
+        return
+    roles = Membership.objects.active().of_user_in(user, environment)
+    others = roles.exclude(role__slug=ON_CALL_ROLE, role__built_in=True)
+    if others.filter(role__permissions__contains=[Permission.SUBMIT_CHANGE.codename]).exists():
+        return
+    if not environment.change_requests.filter(pk=number or 0, kind=ChangeKind.ROLLBACK).exists():
+        raise NotPermitted(
+            "With the role On call, you can run the deployment job only for a rollback. Start the "
+            "pipeline, or ask a developer or release manager."
+        )
 
 
 @governed(Exemption.RESULTS)

@@ -140,6 +140,7 @@ class ApiClient:
         etag: str = "",
         anonymous: bool = False,
         is_csv: bool = False,
+        is_empty: bool = False,
         hold: float = 0,
     ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
@@ -149,6 +150,7 @@ class ApiClient:
             etag: the ETag of the cached response.
             anonymous: send the request without a token.
             is_csv: expect CSV instead of JSON.
+            is_empty: expect 204 No Content.
             hold: the seconds for which the server may hold the request. If a proxy ends such a
                 request, this raises ``PollCutError`` instead of retrying.
         """
@@ -165,7 +167,7 @@ class ApiClient:
         is_expected = (
             response.headers.get("content-type", "").startswith("text/csv")
             if is_csv
-            else response.json() is not None
+            else response.json() is not None or (is_empty and response.status == 204)
         )
         if response.status == 304 or (response.status < 300 and is_expected):
             self._has_responded = True

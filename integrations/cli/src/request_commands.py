@@ -173,7 +173,7 @@ def handle_stop(client: ApiClient, args: argparse.Namespace) -> int:
 def handle_unpin(client: ApiClient, args: argparse.Namespace) -> int:
     """Let promotions resume after a rollback."""
     path = f"{client.project_path}environments/{args.environment}/unpin/"
-    client.request("POST", path, body=json.dumps({"reason": args.reason}).encode())
+    client.request("POST", path, body=json.dumps({"reason": args.reason}).encode(), is_empty=True)
     client.console.info(f"{args.environment} was unpinned.")
     return EXIT_SUCCESS
 

@@ -32,6 +32,7 @@ class Refusal(NamedTuple):
     builds: Sequence[EarlierRequest] = ()
     """The requests for any build of the version's own commit."""
     is_rolled_back: bool = False
+    """Also if its deployment was stopped."""
 
 
 def find_incoming_commits(context: "ChangeContext") -> set[str]:
@@ -160,11 +161,12 @@ def _load_refused_requests(environment_id: int, commits: list[str]) -> QuerySet[
 
 
 def select_refused_requests(environment_id: int, commits: list[str]) -> QuerySet[Any, Any]:
-    """Select the number and the added commits of rejected and rolled back requests."""
+    """Select the number and the added commits of rejected, stopped and rolled back requests."""
     requests = ChangeRequest.objects.annotate(added=AddedCommits()).filter(
         Q(state=ChangeRequestState.REJECTED)
         | Q(deployed_at__isnull=False)
-        | Q(taken_back_by__deployed_at__isnull=False),
+        | Q(taken_back_by__deployed_at__isnull=False)
+        | Q(~Q(kind=ChangeKind.ROLLBACK), deployments__stopped_at__isnull=False),
         ~IS_FULLY_DEPLOYED,
         Q(release__artifact_versions__commit__in=commits)
         | Q(rejected_commits__overlap=commits)

@@ -37,7 +37,7 @@ class Notice(ReasonCode):
         "deployment_failed",
         "The deployment failed, or its result is unknown.",
         Actor.REQUESTER,
-        "Fix the cause, and submit a new change request.",
+        "Fix the cause, and submit a new change request. Roll back if it is partly deployed.",
     )
     PIPELINE_STARTING = "pipeline_starting", "Gatehouse is starting the deployment job."
     PIPELINE_START_FAILED = (

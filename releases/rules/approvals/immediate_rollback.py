@@ -53,7 +53,7 @@ def _check_requester_and_state(
 ) -> Reason | None:
     if context.recovery.requester_roles.isdisjoint(rules.roles):
         return ApprovalNeed.NOT_IMMEDIATE(
-            "Only a person with the role {roles} can roll back without approval.",
+            "To skip approval, its requester must be a person with the role {roles}.",
             roles=" or ".join(rules.roles),
         )
     if context.recovery.last_run is None:

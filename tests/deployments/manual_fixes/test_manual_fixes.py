@@ -82,12 +82,13 @@ def test_fix_is_shown_as_running_and_never_as_verified(team, client):
 
 
 def test_reports_use_the_time_of_the_fix(team):
-    before, fixed_at, after = (timezone.now() for _ in range(3))
+    before, fixed_at, after = (timezone.now() + timedelta(microseconds=n) for n in range(3))
     record(team, fixed_at=fixed_at, incident="INC-7")
 
     [row] = read_rows(since=before, until=after)
     assert (row.deployed_at, row.version, row.tickets) == (fixed_at, "1.1-hotfix", ["INC-7"])
-    assert summarize(row) == ("not_checked", "no", ["outside_change", "emergency"])
+    assert summarize(row) == ("not_checked", "no", ["outside_change"])
+    assert "The review of the manual fix is not due yet." in row.notes
     assert [author.username for author in row.authors] == ["tom"]
     assert run_check("outside-changes", tier="staging").exceptions == 1
     assert list_fixes_at(team, after) and not list_fixes_at(team, before)

@@ -58,6 +58,7 @@ def test_others_need_one_approver_who_may_be_the_author(team, requester):
     team.ship(team.submit())
     rollback = team.restore(getattr(team, requester))
     assert (rollback.state, rollback.is_immediate) == ("awaiting_approval", False)
+    assert "waits for your approval" in team.open_dialog(team.ben)[0]
     assert team.approve(rollback, team.ben) == "queued"
     assert not hasattr(team.ship(rollback), "review")
 
@@ -74,6 +75,7 @@ def test_limit_applies_until_the_start(team):
     team.ship(team.submit())
     lock_environment(team.production, reason="Wait.", by=team.ben)
     assert "Wait." in team.open_dialog(team.ben)[0]
+    assert "Ask Ann or Ben to unlock production." in team.open_dialog(team.ola)[0]
     rollback = team.restore()
     team.let_pass(73)
     unlock_environment(team.production, by=team.ben)
@@ -135,6 +137,14 @@ def test_requester_cannot_accept_malware_or_exploits(team, mirror, package, expl
     rollback = ChangeRequest.objects.get(kind="rollback")
     assert rollback.state == state
     team.ship(rollback)
+
+
+@pytest.mark.parametrize("name", [LOG4SHELL, "MAL-2026-7"])
+def test_scan_without_an_sbom_shows_malware_and_exploits(team, mirror, name):
+    team.publish_advisories(mirror, LOG4SHELL)
+    team.ship(team.submit())
+    team.report(trivy(name), team.running)
+    assert team.restore().state == "awaiting_approval"
 
 
 def test_requester_accepts_what_a_later_scan_found(team):
@@ -222,5 +232,11 @@ def test_dialog_repeats_a_rollback_that_is_declared_lost(team):
 
 def test_dialog_offers_to_undo_only_a_recorded_fix(team):
     record_manual_fix(team.production, reason="Edited a file.", by=team.ben)
-    assert f"redeploy {team.first.release.version}" in team.open_dialog(team.ben)[0]
+    assert "revert the drift" in team.open_dialog(team.ben)[0]
     assert team.restore(to=team.first.label).state == "queued"
+
+
+def test_dialog_warns_about_a_state_that_needed_a_manual_fix(team):
+    record_manual_fix(team.production, reason="Checkout broke.", by=team.ben)
+    team.ship(team.submit())
+    assert "Checkout broke." in team.open_dialog(team.ben)[0]

@@ -8,6 +8,7 @@ from catalog.errors import AlreadyExists, NotPermitted
 from catalog.models import Role
 from catalog.protection.access import role_needs_review
 from deployments.actions.submit_manual_result import submit_manual_result
+from integrations.ci_gates.actions.check_gate import check_gate
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.create_period import create_calendar_period
 from releases.actions.lock_environment import lock_environment
@@ -56,6 +57,17 @@ def test_on_call_cannot_lift_controls(team):
         with pytest.raises(NotPermitted):
             action(team.ola)
     assert "Unlock environment" not in team.browser(team.ola).get(PAGE).text
+
+
+def test_on_call_runs_the_deployment_job_only_of_a_rollback(team):
+    team.ship(team.submit())
+    job = {"run": "1", "by": team.ola}
+    with pytest.raises(NotPermitted, match="only for a rollback"):
+        check_gate(team.production, change_request=team.submit().label, **job)
+    assert (
+        check_gate(team.production, change_request=team.restore().label, **job).decision
+        == "approved"
+    )
 
 
 def test_on_call_does_not_approve_new_code(team):
