@@ -57,7 +57,7 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
 
     @property
     def _risks(self) -> list[str] | None:
-        """The findings that the user saw. Whoever declares an attempt lost knows that it failed."""
+        """The findings that the user saw. A user who declares an attempt lost knows that it failed."""
         if "risks" not in self.request.POST:
             return None
         ids, lost = self.request.POST["risks"].split(","), self.request.POST.get("lost", "")[:18]

@@ -155,7 +155,7 @@ def _offer_waiver_request(detail: ChangeRequestDetail) -> Option:
     return Option(
         "A project administrator can give someone who is not involved a role such as Security.",
         reverse("catalog:project-members", args=[request.project.slug]),
-        "Nobody can waive: view members",
+        "No member can waive",
     )
 
 

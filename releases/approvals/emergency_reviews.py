@@ -45,7 +45,7 @@ def open_emergency_review(change_request: ChangeRequest, *, by: User) -> None:
 def get_review_involvement(change_request: ChangeRequest) -> ChangeInvolvement:
     """Return who may not review the change: everyone involved, and anyone who deployed it manually.
 
-    In a small team, whoever only deployed it may be the one person left, and then may.
+    The manual deployer is admitted if there is no other reviewer.
     """
     attestations = Event.objects.filter(
         stream=change_request.audit_stream, type=MANUAL_DEPLOYMENT_EVENT

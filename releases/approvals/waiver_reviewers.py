@@ -56,7 +56,7 @@ def describe_who_can_waive(change_request: ChangeRequest, *, besides: User) -> s
     if names := list_who_can_waive(change_request, besides=besides):
         return f"The gate blocks until {join_first(names, conjunction='or')} grants the waiver."
     return (
-        f"Nobody else can waive gates in {change_request.environment.name}. Ask a project "
+        f"No other user can waive gates in {change_request.environment.name}. Ask a project "
         "administrator to give someone who is not involved a role such as Security."
     )
 

@@ -77,7 +77,7 @@ def _require_may_replace(promotion: ChangeRequest, user: User) -> None:
 
 
 def _inherit_settings(emergency: ChangeRequest, promotion: ChangeRequest) -> None:
-    """The Helm values and the commit are part of the fix. Whoever chose them stays responsible."""
+    """The Helm values and the commit are part of the fix. Their requester stays responsible."""
     takes_values = promotion.helm_values_id and not emergency.helm_values_id
     takes_commit = promotion.commit and not emergency.commit
     if takes_values:

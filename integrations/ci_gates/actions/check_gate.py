@@ -102,7 +102,7 @@ def check_gate(  # noqa: PLR0913 -- the fields of the API call
 
 
 def _check_on_call_runs_rollback(environment: Environment, number: int | None, user: User) -> None:
-    """Whoever runs the job reports its result. On call may do that only to roll back while CI is down."""
+    """A job reports its own result. On call may run one only to roll back while CI is down."""
     if not user.is_person or has_permission(user, Permission.DEPLOY, environment):
         return
     roles = Membership.objects.active().of_user_in(user, environment)

@@ -110,7 +110,7 @@ class TeamForm(forms.Form):
                 label="They can also waive failed gates",
                 required=False,
                 initial=True,
-                help_text="The reviewer also gets the role Security. Nobody else in this project can waive.",
+                help_text="The reviewer also gets the role Security. No other member can waive.",
             )
             self.order_fields(["members", "reviewer", "can_waive"])
 

@@ -1,6 +1,6 @@
 """An expired waiver or a vulnerability does not block the rollback to a recent good state.
 
-Nobody can fix an old release during an incident. The gate warns, and becomes a serious risk.
+An old release cannot be fixed during an incident. The gate warns, and becomes a serious risk.
 """
 
 from collections.abc import Sequence

@@ -101,7 +101,7 @@ class Incident:
         request = self.random.choice(self.requests)
         for row in request.release.artifact_versions.all():
             fields = {"artifact": row.artifact.name, "version": row.version, "digest": row.digest}
-            record_manual_fix(self.team.production, reason="By hand.", **fields, by=self.team.ben)
+            record_manual_fix(self.team.production, reason="Edited.", **fields, by=self.team.ben)
         self.team.roll_back(request, by=self.team.ben)
 
     def deploy_alone(self):

@@ -46,7 +46,7 @@ def test_replacing_a_persons_request_needs_permission_to_withdraw_it(team):
     assert escalate(team, promotion, team.ann).kind == "emergency"
 
 
-def test_whoever_chose_the_inherited_commit_cannot_approve(team):
+def test_requester_of_the_inherited_commit_cannot_approve(team):
     by_ci = team.submit()
     region = team.add_environment("us")
     team.promote(by_ci, region, commit=team.version.commit, by=team.cai)

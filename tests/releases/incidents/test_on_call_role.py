@@ -80,10 +80,10 @@ def test_waiver_request_names_who_can_waive(team):
     assert f"until {team.sam.display_name} grants" in page
 
 
-def test_waiver_request_is_not_offered_if_nobody_can_waive(make_team):
+def test_waiver_request_is_not_offered_if_no_member_can_waive(make_team):
     team = make_team(roles=())
     page = team.read(team.request(team.build("ben", report=None)), team.ben)
-    assert "Nobody can waive" in page
+    assert "No member can waive" in page
     assert "Request waiver" not in page
 
 
