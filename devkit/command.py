@@ -11,9 +11,16 @@ import sys
 from integrations.cli import gatehouse as client
 
 
+def is_client_command(arguments: list[str]) -> bool:
+    """``stop`` alone stops the local installation. With a change request, it stops a deployment."""
+    if not arguments or arguments == ["stop"]:
+        return False
+    return arguments[0] in (*client.COMMANDS, *client.COMMAND_GROUPS, "--version")
+
+
 def main() -> int:
     """Dispatch to the CLI client, Django or the launcher, and return the exit status."""
-    if sys.argv[1:2] and sys.argv[1] in (*client.COMMANDS, *client.COMMAND_GROUPS, "--version"):
+    if is_client_command(sys.argv[1:]):
         return client.main()
     if sys.argv[1:2] == ["manage"]:
         from portal.manage import main as manage  # noqa: PLC0415 -- the CLI client does not need this

@@ -238,7 +238,7 @@ class ReleaseEvent(EventName):
     ROLLED_BACK = "releases.rolled_back", "{object} was rolled back by {by_request}.", "rolled_back"
     PINNED = (
         "releases.pinned",
-        "{object} was rolled back to {release} by {request} and is now pinned.",
+        "{object} is now pinned by {request}, a rollback to {release}.",
         "locked",
     )
     UNPINNED = "releases.unpinned", "{actor} unpinned {object}: {reason}", "recorded"

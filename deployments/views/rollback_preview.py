@@ -122,7 +122,7 @@ def _describe_approvers(evaluation: ChangeRequestEvaluation) -> str:
     requirement = evaluation.requirement
     if not evaluation.review.rules:
         if requirement.is_immediate:
-            return "No approval needed. Your team is told, and another person reviews it afterward."
+            return "No approval needed. Your team is notified, and another person reviews it afterward."
         return "No approval needed."
     missing = [
         row for row in evaluation.get_reasons() if row.code == ApprovalNeed.MISSING_APPROVALS
@@ -134,5 +134,5 @@ def _describe_approvers(evaluation: ChangeRequestEvaluation) -> str:
 
 def _describe_rule(missing: Reason) -> str:
     count = missing.params["required"]
-    people = missing.who if missing.user_ids else "nobody is eligible"
+    people = missing.who if missing.user_ids else "no eligible approver"
     return f"{missing.params['title']} ({f'{count} of ' if count > 1 else ''}{people})"

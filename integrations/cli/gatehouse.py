@@ -4340,7 +4340,7 @@ def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Na
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
     if created.get("immediate"):
-        client.console.item("Your team is told, and another person reviews it afterward.")
+        client.console.item("Your team is notified, and another person reviews it afterward.")
     for risk in created["risks"]:
         if risk["code"] == "skipped_versions" and not args.to:
             client.console.item(

@@ -141,7 +141,7 @@ def mark_failed(change_request: ChangeRequest, *, by: User, why: str) -> None:
         outcome="failure",
         why=why,
     )
-    open_emergency_review(change_request, by=by)
+    _follow_up_failure(change_request, by=by)
 
 
 def mark_aborted(change_request: ChangeRequest, *, by: User, why: str) -> None:
@@ -154,7 +154,7 @@ def mark_aborted(change_request: ChangeRequest, *, by: User, why: str) -> None:
         outcome="failure",
         why=why,
     )
-    open_emergency_review(change_request, by=by)
+    _follow_up_failure(change_request, by=by)
 
 
 def mark_errored(change_request: ChangeRequest, *, by: User, why: str) -> None:
@@ -167,6 +167,13 @@ def mark_errored(change_request: ChangeRequest, *, by: User, why: str) -> None:
         outcome="error",
         why=why,
     )
+    _follow_up_failure(change_request, by=by)
+
+
+def _follow_up_failure(change_request: ChangeRequest, *, by: User) -> None:
+    """A failed rollback pins too, because waiting promotions usually include what it should undo."""
+    if change_request.undoes_id and not change_request.report_only:
+        pin_environment(change_request, by=by)
     open_emergency_review(change_request, by=by)
 
 

@@ -123,7 +123,7 @@ def test_deployed_files_match_the_records(reader):
         token = add_alert_source(service)
         service.release(*versions(1, 2))
         service.roll_back()
-        service.approve("1.1.0")
+        service.find("1.1.0", "deployed")
         release_a_fix(service, "1.3.0")
         release_with_a_flaky_test(service, "1.4.0")
         release_before_an_older_build(service, *versions(5, 6))

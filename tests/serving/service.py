@@ -147,6 +147,10 @@ class Service:
     def approve(self, outcome: str = "deployed") -> None:
         """Approve the open request, and wait for its end."""
         self.reader.follow("Sign in as `viktor`, and select **Approve**.")
+        self.wait_for_end(outcome)
+
+    def wait_for_end(self, outcome: str = "deployed") -> None:
+        self.reader.page.wait_for_url(re.compile(r"/change-requests/CR-"))
         label = re.search(r"CR-\d+", self.reader.page.url)[0]
         self.reader.run(
             f"python3 gatehouse wait {label} --timeout 2m --output json >~/result || true\n"

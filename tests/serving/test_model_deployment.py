@@ -99,7 +99,7 @@ def release_and_roll_back(service):
     dialog.get_by_role("link", name=re.compile(r"^1\.1\.0\b")).click()
     expect(dialog).to_contain_text(f"{service.name} 4 → 3")
     service.reader.follow("Enter `Too many errors.` in **Reason**, and select **Roll back**.")
-    service.approve()
+    service.wait_for_end()
     service.check_deployed(3, "1.1.0")
 
 
@@ -112,7 +112,7 @@ def revert_drift(service):
     service.follow_link(service.production, "Review drift")
     service.reader.select("Revert drift")
     service.reader.follow("Enter `Not approved.` in **Reason**, and select **Revert drift**.")
-    service.approve()
+    service.wait_for_end()
     service.check_deployed(3, "1.1.0")
 
 

@@ -4,6 +4,7 @@ An old release cannot be fixed during an incident. The gate warns, and becomes a
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.context.change import ChangeContext
@@ -35,7 +36,8 @@ def exempt_recent_state(
             _find_last_waiver(context, finding, involvement),
         )
         if waiver and waiver.ended_at:
-            return finding
+            advice = f"Waiver {waiver.pk} was revoked. Request a new one, or choose another state."
+            return finding._replace(outcome=replace(finding.outcome, satisfied_by=advice))
         if waiver and covers_finding(context, waiver, failure):
             return _warn(
                 finding, failure, f"Waiver {waiver.pk} covered this, and no longer applies."

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from devkit.command import is_client_command
+
 ROOT = Path(__file__).parents[3]
 VERSION = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
 
@@ -26,3 +28,8 @@ def test_version_flag_prints_the_package_version(command):
 
 def test_api_schema_has_the_package_version(settings):
     assert settings.SPECTACULAR_SETTINGS["VERSION"] == VERSION
+
+
+def test_stop_without_a_request_goes_to_the_launcher():
+    assert not is_client_command(["stop"])
+    assert is_client_command(["stop", "CR-1", "--reason", "Hung"])

@@ -2,6 +2,7 @@
 
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.stop_deployment import stop_deployment
+from deployments.actions.submit_manual_result import submit_manual_result
 from releases.actions.withdraw import withdraw
 from releases.clearance import check_clearance
 
@@ -29,3 +30,15 @@ def test_next_commit_waits_for_an_approver_after_a_stop(team):
     assert not team.starts(following)
     assert "stopped" in team.get_risk(team.refresh(following), "refused_commit")["message"]
     team.ship(following)
+
+
+def test_failed_rollback_keeps_holding_promotions(team):
+    team.ship(team.submit())
+    promotion = team.submit()
+    team.approve(promotion, team.ann)
+    rollback = team.restore()
+    assert team.starts(rollback)
+    submit_manual_result(rollback.deployments.get().pk, result="failed", comment="No.", by=team.ann)
+    assert not team.starts(promotion)
+    assert "tried to roll it back" in team.refresh(promotion).held_by[0]
+    assert team.ship(team.restore()).release == team.first.release

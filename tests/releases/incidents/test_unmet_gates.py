@@ -82,7 +82,7 @@ def test_revoked_waiver_blocks(make_scanned, cause):
     team = make_scanned()
     cause(team)
     revoke_waiver(Waiver.objects.get(), reason="It is real.", by=team.sam)
-    assert team.restore().state == "blocked"
+    assert "was revoked" in team.restore().blocking[0]
 
 
 def test_expired_waiver_covers_no_other_failure(make_scanned):

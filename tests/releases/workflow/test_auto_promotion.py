@@ -127,7 +127,7 @@ def test_pin_and_rolled_back_content_are_respected(world):
     for release, kind in [(good, "promotion"), (bad, "promotion"), (good, "rollback")]:
         deploy(world, release, world.production, kind=kind)
     world.deployed()
-    assert get_skip_reason() == "production is pinned after a rollback."
+    assert "is pinned" in run_worker().held_by[0]
     unpin_environment(world.production, reason="Fixed.", by=world.omar)
     deploy(world, relabel(world, bad))
     assert "(rolled back)" in get_skip_reason()
