@@ -6,7 +6,7 @@ from datetime import datetime
 from django.db.models import QuerySet, prefetch_related_objects
 
 from catalog.artifacts.identity import SameContent, find_fact_sources
-from catalog.models import ArtifactVersion, Tier
+from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
 from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS, IncludedVersion
@@ -20,6 +20,7 @@ from releases.context.loaders.lifted_blocks import (
     load_settlement_times,
 )
 from releases.context.loaders.objections import Objection, load_objections
+from releases.context.loaders.other_environments import load_rolled_back_content
 from releases.context.loaders.refusals import (
     Refusal,
     find_builds,
@@ -30,7 +31,7 @@ from releases.context.loaders.regrouped_releases import RegroupedReleases, load_
 from releases.history.earlier_clearance import find_source_requests
 from releases.history.outcomes import VersionOutcomes
 from releases.history.restorations import Restoration, may_have_diverged
-from releases.history.rollbacks_elsewhere import RollbackElsewhere, load_rollbacks_elsewhere
+from releases.history.rollbacks_elsewhere import RollbackElsewhere
 from releases.history.stored_changes import DeployedChange
 from releases.history.timeline import DeploymentHistory
 from releases.models import (
@@ -98,10 +99,7 @@ class PastFacts(FactGroup):
 
     @fact
     def rollbacks_elsewhere(self) -> list[RollbackElsewhere]:
-        incoming = [step.to for step in self._change.steps if step.changes_content_or_commit]
-        if not incoming or self._change.environment.tier != Tier.PRODUCTION:
-            return []
-        return load_rollbacks_elsewhere(self.disputes.other_environment_ids, incoming)
+        return load_rolled_back_content(self._change)
 
     @fact
     def quarantine_times(self) -> dict[str, datetime]:

@@ -11,9 +11,11 @@ from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from catalog.models import ArtifactVersion, Environment, Tier
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.request_commits import find_requests_with_commits
 from releases.history.stored_changes import DeployedChange, DeployedItem
 from releases.history.timeline import COMMIT, DeploymentHistory, Revision
 from releases.models import AttemptOutcome, ChangeKind, ChangeRequest
+from releases.models.change_request import IS_FULLY_DEPLOYED
 from releases.states import APPROVED_STATES, STARTED_STATES, ChangeRequestState
 
 _RESTORE_STEP: Final = "put_back"
@@ -34,6 +36,7 @@ class RollbackElsewhere(NamedTuple):
     Attributes:
         undone: the number of its request.
         number: that of the rollback; the same if the target restored itself.
+        is_included: whether the change is a later build that includes its commits.
     """
 
     environment: str
@@ -42,6 +45,7 @@ class RollbackElsewhere(NamedTuple):
     number: int
     at: datetime
     status: str = "was rolled back"
+    is_included: bool = False
 
     @property
     def message(self) -> str:
@@ -62,6 +66,14 @@ def select_disputed_requests(project_id: Any, environment_id: Any) -> QuerySet[C
         project=project_id,
         environment__tier=Tier.PRODUCTION,
     )
+
+
+def find_undone_requests(commits: list[str]) -> Q:
+    """Return a filter for the disputed requests with these commits that failed, or that a rollback names."""
+    rollbacks = ChangeRequest.objects.filter(
+        environment=OuterRef("environment"), undoes=OuterRef("pk"), state__in=_DECIDED
+    )
+    return (~IS_FULLY_DEPLOYED | Exists(rollbacks)) & find_requests_with_commits(commits)
 
 
 def load_rollbacks_elsewhere(

@@ -5,11 +5,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import Exists, Q, QuerySet
 
-from catalog.models import Environment, Tier
+from catalog.models import Environment
 from common.db.compiled_query import compiled_values
 from releases.context.loaders.objections import find_disputable_commits, select_objections
+from releases.context.loaders.other_environments import list_incoming_versions
 from releases.context.loaders.refusals import select_refused_requests
-from releases.history.rollbacks_elsewhere import select_disputed_requests
+from releases.history.rollbacks_elsewhere import find_undone_requests, select_disputed_requests
 from releases.models import Comment, CommentKind
 
 if TYPE_CHECKING:
@@ -26,8 +27,7 @@ class Disputes(NamedTuple):
 
 def load_disputes(context: "ChangeContext") -> Disputes:
     commits = sorted(find_disputable_commits(context))
-    is_production = context.environment.tier == Tier.PRODUCTION
-    incoming = [row.to for row in context.steps if is_production and row.changes_content_or_commit]
+    incoming = list_incoming_versions(context)
     [row] = _load(
         environment_id=context.environment.pk,
         project_id=context.project.pk,
@@ -35,6 +35,7 @@ def load_disputes(context: "ChangeContext") -> Disputes:
         commits=commits,
         digests=[version.digest for version in incoming],
         built=[version.commit for version in incoming if version.commit],
+        included=commits if incoming else [],
     )
     return Disputes(*row)
 
@@ -53,10 +54,12 @@ def _load(
     commits: list[str],
     digests: list[str],
     built: list[str],
+    included: list[str],
 ) -> QuerySet[Any, Any]:
     elsewhere = select_disputed_requests(project_id, environment_id).filter(
         Q(release__artifact_versions__digest__in=digests)
         | Q(release__artifact_versions__commit__in=built)
+        | find_undone_requests(included)
     )
     return (
         Environment.objects.filter(pk=environment_id)

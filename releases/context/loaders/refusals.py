@@ -108,7 +108,7 @@ def _find_in_requests(context: "ChangeContext", commits: Collection[str]) -> Ite
             continue
         is_rolled_back = row.state != ChangeRequestState.REJECTED
         if is_rolled_back:
-            returning = _get_added_commits(context, row.version)
+            returning = get_artifact_commits(context, row.version)
             refused = [pk for pk in (row.version.commit, *added[row.number]) if pk in returning]
         elif row.was_rejected():
             refused = [row.version.commit, *(row.rejected_commits or ())]
@@ -120,7 +120,7 @@ def _find_in_requests(context: "ChangeContext", commits: Collection[str]) -> Ite
             )
 
 
-def _get_added_commits(context: "ChangeContext", version: ArtifactVersion) -> set[str]:
+def get_artifact_commits(context: "ChangeContext", version: ArtifactVersion) -> set[str]:
     """Return the commits that the change adds to the version's artifact. A rollback adds none."""
     artifact, history = version.artifact, context.release_history
     if context.restored or artifact.kind in NON_CUMULATIVE_KINDS:

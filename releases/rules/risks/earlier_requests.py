@@ -59,7 +59,9 @@ def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
 def find_rollbacks_elsewhere(context: ChangeContext) -> Iterator[Reason]:
     for row in context.past.rollbacks_elsewhere:
         risk = Risk.ROLLED_BACK_ELSEWHERE(
-            "{subject} {state} in {environment} (CR-{change_request}).",
+            "It includes {subject}, which {state} in {environment} (CR-{change_request})."
+            if row.is_included
+            else "{subject} {state} in {environment} (CR-{change_request}).",
             subject=row.subject,
             state=row.status,
             environment=row.environment,

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from deployments.actions.submit_manual_result import submit_manual_result
+from releases.actions.unpin import unpin_environment
 from releases.actions.withdraw import withdraw
 from tests.releases.incidents.team import WITH_APPROVER, get_codes
 from tests.support.api_clients import create_api_client
@@ -42,6 +43,39 @@ def test_unstarted_request_needs_an_approver_who_saw_it(team, route):
     assert team.review(request, team.ann) == "queued"
     team.ship(rollback)
     assert team.starts(team.refresh(request)), "The same risk is accepted once"
+
+
+@pytest.mark.parametrize("is_finished", [False, True])
+def test_later_build_with_the_same_commit_needs_an_approver(team, is_finished):
+    region = add_region(team, "us", standard={"largest_jump": "patch"})
+    team.ship(team.submit())
+    bad, later = team.version, team.promote(team.submit(), region)
+    assert later.state == "queued"
+    rollback = team.restore()
+    if is_finished:
+        team.ship(rollback)
+    assert not team.starts(later)
+    assert f"It includes {bad}, which " in team.get_risk(team.refresh(later), CODE)["message"]
+    assert team.review(later, team.ann) == "queued"
+
+
+def test_fix_that_runs_where_the_rollback_happened_carries_no_risk(team):
+    region = add_region(team, "us")
+    team.ship(team.submit())
+    team.ship(team.restore())
+    unpin_environment(team.production, reason="Fixed.", by=team.ben)
+    fix = team.ship(team.submit())
+    request = team.promote(fix, region)
+    assert CODE not in get_codes(request)
+    assert CODE not in get_codes(team.promote(team.submit(), region))
+    team.ship(team.restore())
+    assert CODE in get_codes(team.refresh(request))
+
+
+def test_fix_adds_no_risk_where_the_bad_release_already_runs(team):
+    region = add_region(team, "us", team.ship(team.submit()))
+    team.ship(team.restore())
+    assert CODE not in get_codes(team.promote(team.submit(), region))
 
 
 def test_skipped_and_failed_releases_count(team):
