@@ -4,6 +4,7 @@ It is an ordinary rollback by the user who stopped the deployment. The sweep sub
 executor's restore fails, or if the process died first.
 """
 
+from collections.abc import Collection
 from typing import cast
 
 from catalog.errors import AlreadyExists, DomainError, InvalidState
@@ -18,20 +19,29 @@ from releases.states import ACTIVE_STATES, ChangeRequestState
 
 
 def stop_and_restore(
-    change_request: ChangeRequest, *, reason: str, lost: bool = False, by: User
+    change_request: ChangeRequest,
+    *,
+    reason: str,
+    lost: bool = False,
+    risks: Collection[str] | None = None,
+    by: User,
 ) -> Stop:
-    """See ``stop_deployment``. The deployment is stopped even if no rollback can be submitted."""
+    """See ``stop_deployment``. The deployment is stopped even if no rollback can be submitted.
+
+    Args:
+        risks: see ``roll_back``. They apply only to a rollback that is submitted now.
+    """
     running = change_request.deployments.unfinished().first()
     if lost and by.is_person and running and not plan_stop(running).restores_itself:
         # Submit the rollback first. Otherwise a queued promotion could start ahead of it.
-        stop_and_restore(change_request, reason=reason, by=by)
+        stop_and_restore(change_request, reason=reason, risks=risks, by=by)
     stop = stop_deployment(change_request, reason=reason, lost=lost, by=by)
-    submit_stop_rollback(stop.pk)
+    submit_stop_rollback(stop.pk, risks)
     return Stop.objects.get(pk=stop.pk)
 
 
-def submit_stop_rollback(deployment_id: int) -> None:
-    """Submit a stopped deployment's rollback if it is due. Idempotent."""
+def submit_stop_rollback(deployment_id: int, risks: Collection[str] | None = ()) -> None:
+    """Submit a stopped deployment's rollback if it is due. By default, it accepts no risk. Idempotent."""
     stop = Stop.objects.filter(pk=deployment_id, deployment__is_to_take_back=True).first()
     if stop is None:
         return
@@ -43,7 +53,7 @@ def submit_stop_rollback(deployment_id: int) -> None:
         record_stop_rollback(deployment_id)
         return
     try:
-        number = _find_rollback(deployment.change_request) or _submit_rollback(stop)
+        number = _find_rollback(deployment.change_request) or _submit_rollback(stop, risks)
     except DomainError as error:
         record_stop_rollback(deployment_id, error=error.message)
     else:
@@ -60,7 +70,7 @@ def _find_rollback(stopped: ChangeRequest) -> int | None:
     return rollbacks.values_list("number", flat=True).first()
 
 
-def _submit_rollback(stop: Stop) -> int:
+def _submit_rollback(stop: Stop, risks: Collection[str] | None) -> int:
     environment, user = stop.deployment.environment, stop.stopped_by
     if later := environment.deployments.filter(pk__gt=stop.pk).first():
         raise InvalidState(
@@ -68,8 +78,7 @@ def _submit_rollback(stop: Stop) -> int:
         )
     user.confirmation_ids = stop.confirmation_ids
     try:
-        # The user was shown no risks, so they accept none.
-        return roll_back(environment, reason=stop.reason, risks=(), by=user).number
+        return roll_back(environment, reason=stop.reason, risks=risks, by=user).number
     except AlreadyExists as error:
         if "change_request" not in error.extra:
             raise

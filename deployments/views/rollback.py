@@ -105,7 +105,9 @@ class RollBackEnvironment(PageAction, EnvironmentPage):
     def _stop(self, stop: StopPlan, reason: str) -> None:
         request, is_lost = stop.deployment.change_request, "lost" in self.request.POST
         try:
-            stop_and_restore(request, reason=reason, lost=is_lost, by=self.caller)
+            stop_and_restore(
+                request, reason=reason, lost=is_lost, risks=self._risks, by=self.caller
+            )
         except InvalidState as error:
             messages.warning(self.request, error.message)
 

@@ -65,17 +65,17 @@ class RollbackPreview(NamedTuple):
 def build_rollback_preview(
     plan: RollbackPlan, environment: Environment, user: User, permissions: ProjectPermissions
 ) -> RollbackPreview:
-    own = _preview(plan, environment, user)
+    own = preview_plan(plan, environment, user)
     others: list[tuple[OtherRollback, PlanPreview | None]] = []
     for other in plan_other_rollbacks(environment, plan):
         if other.plan and permissions.has(Permission.SUBMIT_CHANGE, other.environment.pk):
-            others.append((other, _preview(other.plan, other.environment, user).without(own)))
+            others.append((other, preview_plan(other.plan, other.environment, user).without(own)))
         else:
             others.append((other, None))
     return RollbackPreview(own, others)
 
 
-def _preview(plan: RollbackPlan, environment: Environment, user: User) -> PlanPreview:
+def preview_plan(plan: RollbackPlan, environment: Environment, user: User) -> PlanPreview:
     evaluation = simulate_rollback(plan, environment, by=user)
     risks = [row for row in evaluation.find_risks() if row.findings]
     is_enforced = not environment.report_only

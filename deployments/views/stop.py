@@ -12,6 +12,12 @@ from catalog.permissions import Permission, require_permission
 from deployments.actions.stop_deployment import MAX_REASON_LENGTH, describe_not_running
 from deployments.lifecycle.stopping import StopPlan, plan_stop
 from deployments.runner.stop import stop_and_restore
+from deployments.views.rollback_preview import PlanPreview, preview_plan
+from releases.forms.shown_risks import ShownRisksField, format_shown_findings
+from releases.history import DeploymentHistory
+from releases.history.rollback_planner import plan_rollback
+from releases.history.rollback_plans import RollbackPlan
+from releases.models import ChangeKind
 from releases.views.request_form_page import ChangeRequestFormPage
 
 
@@ -22,6 +28,7 @@ class StopForm(forms.Form):
         label="Declare the deployment lost",
         help_text="It ends now with an unknown outcome. First make sure that nothing is still deploying.",
     )
+    risks = ShownRisksField()
 
 
 class StopDeploymentPage(ChangeRequestFormPage):
@@ -33,6 +40,22 @@ class StopDeploymentPage(ChangeRequestFormPage):
     def plan(self) -> StopPlan | None:
         deployment = self.change_request.deployments.unfinished().first()
         return plan_stop(deployment) if deployment else None
+
+    @cached_property
+    def rollback(self) -> RollbackPlan | None:
+        """The plan that this form would submit."""
+        request = self.change_request
+        if self.plan is None or request.kind == ChangeKind.ROLLBACK:
+            return None
+        if self.plan.restores_itself and not self.plan.is_stopping:
+            return None
+        return plan_rollback(DeploymentHistory.load(request.environment_id))
+
+    @cached_property
+    def preview(self) -> PlanPreview | None:
+        if self.rollback is None:
+            return None
+        return preview_plan(self.rollback, self.change_request.environment, self.caller)
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         require_permission(
@@ -46,7 +69,11 @@ class StopDeploymentPage(ChangeRequestFormPage):
     def get_form(self, data: Any = None) -> forms.Form:
         """The form carries ``lost``, so that submitting a stop twice does not declare it lost."""
         plan = self.plan
-        form = StopForm(data, initial={"lost": plan is not None and plan.is_stopping})
+        initial = {
+            "lost": plan is not None and plan.is_stopping,
+            "risks": format_shown_findings(self.preview.finding_ids if self.preview else ()),
+        }
+        form = StopForm(data, initial=initial)
         if plan is None or plan.is_stopping or not plan.can_declare_lost:
             form.fields["lost"].widget = forms.HiddenInput()
         return form
@@ -58,6 +85,8 @@ class StopDeploymentPage(ChangeRequestFormPage):
             "title": f"Stop deploying {request.release.version} to {request.environment.name}",
             "lead": plan.summary if plan else "",
             "limits": plan.limits if plan else (),
+            "rollback": self.rollback,
+            "preview": self.preview,
             "submit_label": "Stop and restore",
         }
         if plan is None or not plan.is_stopping:

@@ -10,6 +10,7 @@ from deployments.models import Deployment, Stop
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.step_notice import NextStep
 from releases.changes.list_rows import get_change_request_url
+from releases.history.rollback_links import get_rollback_url
 from releases.models import ChangeKind
 from releases.states import ACTIVE_STATES
 
@@ -43,6 +44,9 @@ def add_stop(step: NextStep, stop: Stop) -> NextStep:
     """Add who stopped the deployment, and lead to its rollback."""
     messages = [f"Stopped by {stop.stopped_by.display_name}: {stop.reason}", *describe_stop(stop)]
     step, rollback = replace(step, messages=messages), stop.rollback
+    if stop.rollback_error and not stop.deployment.is_finished:
+        url = get_rollback_url(stop.deployment.environment)
+        return replace(step, action_url=url, action_label="Roll back")
     if rollback is None or rollback.state not in ACTIVE_STATES:
         return step
     url = get_change_request_url(rollback.number)

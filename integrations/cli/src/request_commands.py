@@ -167,6 +167,8 @@ def handle_stop(client: ApiClient, args: argparse.Namespace) -> int:
     client.console.info(f"CR-{number} {'is being stopped' if is_running else 'has ended'}.")
     for message in stopped["stop"]["messages"]:
         client.console.item(message)
+    if rollback := stopped["stop"]["rollback"]:
+        print_warnings(client, client.get(f"change-requests/{rollback}/"))
     return EXIT_FAILURE if stopped["stop"]["rollback_error"] else EXIT_SUCCESS
 
 

@@ -5,12 +5,14 @@ from django.utils import timezone
 
 from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import waive_gate
-from releases.models import Waiver
+from releases.history.rollback_links import get_rollback_url
+from releases.models import ChangeRequest, Waiver
 from tests.deployments.inventory.reports import LOG4SHELL, trivy
+from tests.deployments.stop.support import stop
 from tests.guarantees.one_person.case import tomorrow
 from tests.guarantees.rules.changes import build_junit
 from tests.releases.incidents.team import SMALL_TEAM, WITH_APPROVER, get_codes
-from tests.releases.risks.acceptance.team import gate
+from tests.releases.risks.acceptance.team import gate, read_hidden_fields
 
 SCAN = gate("vulnerabilities", "evidence.critical == 0")
 
@@ -98,3 +100,29 @@ def test_gate_of_a_baseline_needs_an_approver(team):
     rollback = team.restore()
     assert rollback.state == "awaiting_approval"
     assert {"unmet_gate", "not_immediate"} <= get_codes(rollback)
+
+
+@pytest.mark.parametrize("surface", ["page", "outdated page", "api"])
+def test_stop_submits_a_rollback_with_a_serious_risk(make_scanned, surface):
+    team = make_scanned()
+    failing = team.submit(trivy())
+    team.upload(team.version, build_junit(["flaky"]))
+    team.waive(team.refresh(failing), by=team.sam)
+    team.ship(team.refresh(failing))
+    hung, browser = team.submit(trivy()), team.browser(team.ben)
+    team.approve(hung, team.ann)
+    assert team.starts(hung)
+    url, form = f"/change-requests/{hung.label}/stop/", {"reason": "Hung."}
+    Waiver.objects.update(expires_at=timezone.now())
+    if surface == "outdated page":
+        page = browser.post(url, form | {"risks": "none"}, follow=True).text
+        assert "No rollback was submitted" in page
+        assert get_rollback_url(team.production) in page
+    if surface == "api":
+        assert not stop(hung, by=team.ben)["rollback_error"]
+    else:
+        page = browser.get(url).text
+        assert "By rolling back, you accept this risk" in page
+        browser.post(url, read_hidden_fields(page) | form)
+    rollback = ChangeRequest.objects.get(kind="rollback")
+    assert (rollback.state, bool(rollback.shown_findings)) == ("queued", surface != "api")
