@@ -5,7 +5,12 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from catalog.models import Environment
-from integrations.ci_identity.pipelines.outage import PROCEDURE, prepare_build, remove_old_builds
+from integrations.ci_identity.pipelines.outage import (
+    PROCEDURE,
+    is_deployed_during_outage,
+    prepare_build,
+    remove_old_builds,
+)
 from integrations.ci_identity.pipelines.plan import PipelinePlan, is_pipeline_target
 
 SIGN_IN: Final = (
@@ -133,6 +138,8 @@ def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
 def _build_and_request(plan: PipelinePlan, export: str) -> Iterator[str]:
     yield f"deploy_during_outage() {{\n  {export}"
     for environment in filter(is_pipeline_target, plan.environments):
+        if not is_deployed_during_outage(plan, environment):
+            continue
         yield from (f"  {command}" for command in prepare_build(plan, environment))
         yield f"  GATEHOUSE_ENVIRONMENT={environment.name} ./deploy.sh {environment.name} || exit"
     yield "  exit 0\n}"
@@ -150,11 +157,16 @@ def _build_environment_job(
     if not is_pipeline_target(environment):
         return Job(f"deploy-{name}", [_DOWNLOAD, f"{request} {options}"])
     wait = f"if [ -s gatehouse ]; then {request} --for queued {options}; fi"
+    during_outage = [f'echo "Gatehouse is down, so {name} stays as it is."; exit 0']
+    if is_deployed_during_outage(plan, environment):
+        during_outage = [
+            f"{export} GATEHOUSE_ENVIRONMENT={name}",
+            *prepare_build(plan, environment),
+            f"exec ./deploy.sh {name}",
+        ]
     fallback = [
         f"if {_IS_OUTAGE if environment.report_only else _detect_outage(name)}; then",
-        f"  {export} GATEHOUSE_ENVIRONMENT={name}",
-        *(f"  {command}" for command in prepare_build(plan, environment)),
-        f"  exec ./deploy.sh {name}",
+        *(f"  {command}" for command in during_outage),
         "fi",
     ]
     return Job(f"deploy-{name}", [_TRY_DOWNLOAD, wait], deploy=[*fallback, _deploy(plan, name)])

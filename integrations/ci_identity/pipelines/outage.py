@@ -6,12 +6,19 @@ A version that was deployed before gets its stored files. Only a report-only env
 from collections.abc import Iterator
 from typing import Final
 
-from catalog.models import Environment
+from catalog.models import Environment, Tier
 from integrations.ci_identity.pipelines.plan import PipelinePlan
 
 PROCEDURE: Final = "See docs/guides/rollback.md in the manual."
 _COPY_COMMANDS: Final = {"s3": "aws s3 cp {} {}", "gs": "gcloud storage cp {} {}"}
 _CURL: Final = "curl -fsSL --netrc-optional {} -o {}"
+
+
+def is_deployed_during_outage(plan: PipelinePlan, environment: Environment) -> bool:
+    """Restoring production must not downgrade staging, or depend on a build that a hotfix skipped there."""
+    if environment.report_only or environment.tier == Tier.PRODUCTION:
+        return True
+    return not any(row.tier == Tier.PRODUCTION for row in plan.environments)
 
 
 def prepare_build(plan: PipelinePlan, environment: Environment) -> Iterator[str]:

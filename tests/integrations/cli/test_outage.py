@@ -137,7 +137,7 @@ def test_manual_redeploys_the_stored_file_and_records_it(create_service, down):
 def test_pipeline_deploys_only_a_stored_build_during_an_outage(create_service, down):
     service = create_service("dist/*.tar.gz")
     fail_open = partial(service.run_pipeline, GATEHOUSE_FAIL_OPEN="1")
-    assert "outside-changes" in service.run_pipeline(down, status=3)
+    assert "guides/rollback.md" in service.run_pipeline(down, status=3)
     assert "record-fix production" in fail_open(down)
     (service.checkout / "dist/orders.tar.gz").write_text("rebuilt")
     fail_open(f"{down}/api-down", "production")
@@ -149,6 +149,7 @@ def test_pipeline_deploys_only_a_stored_build_during_an_outage(create_service, d
 
     good, bad = service.read("builds")
     assert service.read("production") == [good, bad, good, good]
+    assert service.read("staging") == [good, bad]
 
 
 @pytest.mark.parametrize("report_only", [False, True])
@@ -162,11 +163,12 @@ def test_triggered_pipeline_prefers_the_stored_build(create_service, down, repor
         update_environment(environment, report_only=report_only, by=factories.admin())
     service.run_pipeline(down, GATEHOUSE_FAIL_OPEN="1")
     assert service.read("production")[2:] == service.read("builds")[:1]
+    assert len(service.read("staging")) == (3 if report_only else 2)
 
 
 def test_image_is_redeployed_by_the_digest_in_the_log(create_service, down):
     service = create_service("image.json")
-    assert "outside-changes" in service.run_pipeline(down, status=3, GATEHOUSE_FAIL_OPEN="1")
+    assert "guides/rollback.md" in service.run_pipeline(down, status=3, GATEHOUSE_FAIL_OPEN="1")
     digest = re.search(r"to production\.\n.*(sha256:\w{64})", service.logs[0])[1]
     service.run(REDEPLOY_IMAGE, DIGEST=digest, GATEHOUSE_URL=down)
 
