@@ -26,6 +26,7 @@ from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.secrets import get_signing_secret_ref
 from deployments.executors.work import Work
 from deployments.models import Target
+from releases.contents.deploy_commit import get_deploy_commit
 
 _MAX_EXCERPT_LENGTH = 200
 _RETRYABLE_STATUSES = {
@@ -94,6 +95,7 @@ def _build_payload(work: Work, token: str) -> dict[str, Any]:
         "project": change_request.project.slug,
         "environment": change_request.environment.name,
         "release": {"version": release.version, "content_digest": release.content_digest},
+        "commit": get_deploy_commit(change_request) or None,
         "items": [
             {
                 "artifact": item.artifact_version.artifact.name,

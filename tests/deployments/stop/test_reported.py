@@ -126,7 +126,9 @@ def test_worker_submits_the_rollback_if_the_process_died(hung, submit_rollback):
 
 def test_stopped_rollback_is_not_repeated(pipeline, hung):
     rollback = pipeline.start(ChangeRequest.objects.get(pk=stop(hung, lost=True)["rollback"]))
-    assert stop(rollback, lost=True) == {"rollback": None, "rollback_error": "", "messages": []}
+    result = stop(rollback, lost=True)
+    assert (result["rollback"], result["rollback_error"]) == (None, "")
+    assert "roll back again" in result["messages"][0]
     again = roll_back(hung.environment, reason=REASON, by=on_call(hung.project))
     pipeline.assert_restores(again.number)
 
@@ -183,7 +185,7 @@ def test_first_manual_deployment_is_stopped_with_nothing_to_restore(shared_scena
 
 
 def test_webhook_receiver_gets_the_rollback_once_the_attempt_is_lost(webhook, receiver):
-    good = webhook.version()
+    good = webhook.version(commit="a" * 40)
     report_result(
         run(webhook.request(good)).pk, test_webhook.token_of(receiver), result="succeeded"
     )
@@ -197,6 +199,7 @@ def test_webhook_receiver_gets_the_rollback_once_the_attempt_is_lost(webhook, re
         report_result(deployment.pk, test_webhook.token_of(receiver), result="succeeded")
     run(rollback)
     assert test_webhook.last_payload(receiver)["items"][0]["digest"] == good.digest
+    assert test_webhook.last_payload(receiver)["commit"] == good.commit
 
 
 def test_rollback_is_submitted_before_a_lost_attempt_frees_the_queue(hung):
