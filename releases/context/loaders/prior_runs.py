@@ -15,7 +15,9 @@ from releases.contents.same_releases import find_relocated_releases
 from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.hooks import WAS_VERIFIED
 from releases.models import ChangeRequest, Release
+from releases.models.change_request import IS_FULLY_DEPLOYED
 from releases.policy.document.document import PromotionRequirement
+from releases.states import ChangeRequestState
 
 if TYPE_CHECKING:
     from releases.context.change import ChangeContext
@@ -39,6 +41,7 @@ class PriorRun(NamedTuple):
     was_report_only: bool = False
     not_applied: Sequence[str] = ()
     excused: Sequence[str] = ()
+    was_rolled_back: bool = False
 
 
 class PriorDeployment(NamedTuple):
@@ -127,6 +130,8 @@ def _build_runs(
 ) -> dict[str, PriorRun]:
     request = context.change_request
     rows = [row for row in deployments if set(row.names) & set(requirement.verified_in)]
+    rolled_back = {name for row in rows if row.rolled_back_at for name in row.names}
+    rows = [row for row in rows if row.rolled_back_at is None]
     ignored = [row for row in rows if not row.counts_for(request)]
     rows = [row for row in rows if row not in ignored]
     rows, needed, missing, excused = select_complete_deployments(
@@ -149,7 +154,13 @@ def _build_runs(
         is_verified = bool(needed) and any(row.was_verified for row in own)
         since = last.at if last else None
         runs[name] = PriorRun(
-            since, times, is_verified, was_report_only, missing.get(name, ()), excused
+            since,
+            times,
+            is_verified,
+            was_report_only,
+            missing.get(name, ()),
+            excused,
+            was_rolled_back=name in rolled_back,
         )
     return runs
 
@@ -158,14 +169,16 @@ def _build_runs(
 def _load_deployments(project_id: int, content_digest: str) -> QuerySet[Any, Any]:
     same = Release.objects.filter(project=project_id, content_digest=content_digest)
     completed = Release.objects.filter(base__in=same)
-    requests = ChangeRequest.objects.fully_deployed().filter(
-        release__in=same.order_by().values("pk").union(completed.order_by().values("pk"))
+    requests = ChangeRequest.objects.filter(
+        IS_FULLY_DEPLOYED | Q(state=ChangeRequestState.ROLLED_BACK),
+        release__in=same.order_by().values("pk").union(completed.order_by().values("pk")),
     )
     requests = requests.alias(is_same=Q(release__content_digest=content_digest))
     own = Case(When(is_same=True, then="release"), default="release__base")
     return requests.annotate(own=own).order_by("deployed_at").values_list(
         "own", "environment__name", "environment__former_names", "environment_id", "deployed_at",
         WAS_VERIFIED.load()(), "report_only", "not_applied",
+        Case(When(state=ChangeRequestState.ROLLED_BACK, then="state_since")),
     )  # fmt: skip
 
 

@@ -55,6 +55,8 @@ def check_prior_verification(context: ChangeContext, policy: Policy) -> Iterator
 def _check_run(release: Release, name: str, run: PriorRun, soak: "_Soak") -> PriorVerification:
     if run.since is None and run.not_applied:
         return _build_not_applied(run.not_applied, name, soak)
+    if run.since is None and run.was_rolled_back:
+        return _build_rolled_back(release.version, name, soak)
     if run.since is None and run.was_report_only:
         return _build_report_only(release.version, name, soak)
     without = f" without {', '.join(run.excused)} (not applied)" if run.excused else ""
@@ -148,6 +150,14 @@ def _build_not_applied(items: Sequence[str], name: str, soak: _Soak) -> PriorVer
     return _build_inconclusive(
         f"The target of {name} did not apply {', '.join(items)}, so the release is not verified there.",
         f"Add the missing binding to the target of {name}, and deploy the release there again.",
+        {f"deployment to {name}": 1, **soak.violations},
+    )
+
+
+def _build_rolled_back(version: str, name: str, soak: _Soak) -> PriorVerification:
+    return _build_inconclusive(
+        f"Release {version} was rolled back in {name}.",
+        f"Withdraw this request or, if the release was not the cause, deploy it to {name} again.",
         {f"deployment to {name}": 1, **soak.violations},
     )
 
