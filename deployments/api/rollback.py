@@ -11,8 +11,9 @@ from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import TokenScope as Scope
+from catalog.permissions import Permission, require_permission
 from deployments.live_state.rollback import find_repeated_rollback, roll_back
-from deployments.live_state.rollback_everywhere import roll_back_elsewhere
+from deployments.live_state.rollback_everywhere import find_incomplete_rollback, roll_back_elsewhere
 from releases.actions.unpin import MAX_REASON_LENGTH, unpin_environment
 from releases.api.change_request_queries import fetch_change_request_json
 from releases.api.change_request_serializers import ChangeRequestSerializer
@@ -92,9 +93,13 @@ class RollbackView(BaseApiView):
             if release is None:
                 raise InvalidInput.for_field("release", f"{slug} has no release {version!r:.80}.")
         reason, is_everywhere = fields["reason"], fields.get("everywhere")
+        to, rollback = fields.get("to", ""), None
+        if is_everywhere and not (to or release):
+            require_permission(Permission.SUBMIT_CHANGE, self.caller, environment)
+            rollback = find_incomplete_rollback(environment)
         try:
-            rollback = roll_back(
-                environment, reason=reason, to=fields.get("to", ""), release=release, by=self.caller
+            rollback = rollback or roll_back(
+                environment, reason=reason, to=to, release=release, by=self.caller
             )
         except AlreadyExists as error:
             if not is_everywhere or (repeated := find_repeated_rollback(error)) is None:

@@ -63,6 +63,18 @@ def find_remaining(rollback: ChangeRequest) -> list[OtherRollback]:
     return plan_other_rollbacks(rollback.environment, restoration) if restoration else []
 
 
+def find_incomplete_rollback(environment: Environment) -> ChangeRequest | None:
+    """Return the environment's last deployment, if it undid content that another one still has."""
+    history = DeploymentHistory.load(environment.pk)
+    if history.current is None or history.has_open_attempts:
+        return None
+    last = history.current.after
+    if last.kind != ChangeKind.ROLLBACK:
+        return None
+    rollback = ChangeRequest.objects.get(pk=last.number)
+    return rollback if find_remaining(rollback) else None
+
+
 def roll_back_elsewhere(rollback: ChangeRequest, *, reason: str, by: User) -> list[OtherResult]:
     return [submit_other_rollback(row, reason=reason, by=by) for row in find_remaining(rollback)]
 

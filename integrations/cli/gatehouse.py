@@ -17,7 +17,8 @@
 
 Set GATEHOUSE_URL and GATEHOUSE_PROJECT. Authenticate with GATEHOUSE_TOKEN, or with the CI
 system's OIDC token if Gatehouse trusts it. The version, commit, authors and build URL are read
-from Git and the CI environment. All commands are safe to repeat.
+from Git and the CI environment. All commands are safe to repeat, except that a second rollback
+without --to goes further back.
 
 Exit status: 0 success · 1 failure · 2 usage error · 3 unknown · 4 not permitted · 8 pending.
 

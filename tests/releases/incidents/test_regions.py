@@ -140,3 +140,22 @@ def test_rolls_back_everywhere_under_each_policy(team, surface):
         ("production", "queued"),
         ("us", "queued"),
     ]
+
+
+def test_everywhere_completes_a_rollback_instead_of_going_further_back(team):
+    good, bad = team.ship(team.submit()), team.ship(team.submit())
+    region, first = add_region(team, "us", good, bad), team.ship(team.restore())
+    url = "/api/v1/projects/orders/environments/production/rollback/"
+    body = {"reason": "Errors.", "everywhere": True}
+    for _ in range(2):
+        response = create_api_client(team.ben).post(url, body, format="json")
+        assert response.json()["number"] == first.number
+    assert region.change_requests.get(kind="rollback").release == good.release
+    assert create_api_client(team.sam).post(url, body, format="json").status_code == 403
+
+
+def test_prerequisite_that_was_rolled_back_says_so(team):
+    region = add_region(team, "us", requires={"verified_in": ["production"]})
+    request = team.promote(team.ship(team.submit()), region)
+    team.ship(team.restore())
+    assert "was rolled back in production. Withdraw" in team.refresh(request).blocking[0]
