@@ -116,8 +116,8 @@ def _describe_attempts(dialog: RollbackDialog, plan: RollbackPlan) -> None:
     last = f"{attempts[-1].label} ({attempts[-1].release_name})"
     if dialog.is_restored:
         dialog.message = (
-            f"{last} failed, and the target has already restored {plan.name}. This rollback deploys it "
-            "again. To go further back, choose another state."
+            f"{last} failed, and the target has already restored its previous state. This rollback "
+            f"deploys {plan.name} again. To go further back, choose another state."
         )
     elif plan.history.running:
         dialog.message = f"{last} is still deploying. The rollback starts after it has ended."

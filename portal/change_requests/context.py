@@ -42,6 +42,7 @@ from portal.change_requests.stopping import get_stop_link
 from portal.change_requests.tabs import OVERVIEW, PageTabs
 from releases.actions.override import get_self_override_error
 from releases.approvals.duties.involvement import admit_authors_if_needed, get_recorded_involvement
+from releases.approvals.emergency_reviews import get_review_involvement
 from releases.calendar.environment_calendar import load_request_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.changes.list_rows import get_avatar_kind
@@ -330,12 +331,13 @@ def build_comment_form(detail: ChangeRequestDetail, data: Any = None) -> Comment
 
 
 def _can_review(detail: ChangeRequestDetail) -> bool:
-    """Return whether to offer the post-incident review. The action also checks involvement."""
+    """Return whether to offer the post-incident review."""
     review, request = detail.data.review, detail.change_request
     if review is None or review.reviewed_at is not None or not detail.viewer.is_person:
         return False
-    has_permission = detail.permissions.has(Permission.APPROVE_CHANGE, request.environment_id)
-    return has_permission and detail.viewer.pk != request.requested_by_id
+    if not detail.permissions.has(Permission.APPROVE_CHANGE, request.environment_id):
+        return False
+    return not get_review_involvement(request).reason(detail.viewer.pk, timezone.now())
 
 
 def _get_upcoming_restrictions(request: ChangeRequest) -> list[Reason]:

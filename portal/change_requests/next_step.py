@@ -23,6 +23,7 @@ from portal.change_requests.pipeline_run import describe_pipeline_run
 from portal.change_requests.step_notice import EARLIER_RESULTS_NOTE, NextStep
 from portal.change_requests.stopping import describe_stopping, describe_wait_for_attempt
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
+from releases.changes.responders import describe_who_can_deploy
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.context.dry_run import DryRunResult
 from releases.reasons import Effect, Wait
@@ -213,11 +214,10 @@ def _describe_deploying(detail: ChangeRequestDetail) -> NextStep:
             action_label="Report result",
         )
     if deployment is not None and deployment.state == DeploymentState.WAITING:
-        return NextStep(
-            tone="warn",
-            title="Waiting for the deployment result",
-            text="The external system or the user who deploys the release must report the result.",
-        )
+        text = "The external system or the user who deploys the release must report the result."
+        if detail.change_request.awaits_deployer:
+            text = describe_who_can_deploy(detail.change_request.environment)
+        return NextStep(tone="warn", title="Waiting for the deployment result", text=text)
     if deployment is not None and deployment.reason:
         return NextStep(tone="bad", title="Rolling back", text=deployment.reason)
     if deployment is not None and deployment.tries:

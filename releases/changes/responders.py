@@ -1,4 +1,4 @@
-"""Name the people who can lift a pin or a lock. Each function runs one query."""
+"""Name the people who can lift a pin or a lock, or deploy manually. Each function runs one query."""
 
 from django.db.models import Q
 from django.utils import timezone
@@ -17,6 +17,10 @@ def describe_who_can_unlock(environment: Environment) -> str:
     owners = Lock.objects.active(timezone.now()).filter(environment=environment).values("locked_by")
     is_owner = Q(pk__in=owners) & _has(Permission.HANDLE_INCIDENTS, environment)
     return f"Ask {_name(is_owner | _has(Permission.DEPLOY, environment))} to unlock {environment}."
+
+
+def describe_who_can_deploy(environment: Environment) -> str:
+    return f"Ask {_name(_has(Permission.DEPLOY, environment))} to deploy it and report the result."
 
 
 def _has(permission: Permission, environment: Environment) -> Q:

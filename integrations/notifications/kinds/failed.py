@@ -15,7 +15,7 @@ from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url
 from releases.audit_events import ReleaseEvent
 from releases.history.rollback_links import get_rollback_url, should_offer_rollback
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Notice
 
 _OUTCOME_MESSAGES: Final[dict[str, str]] = {
@@ -60,6 +60,9 @@ class DeploymentFailedNotification(ChangeRequestNotification):
         text = f"{_OUTCOME_MESSAGES[context.event.type]} {reason}".strip()
         if context.event.type not in _FAILURES:
             return text
+        if request.kind == ChangeKind.ROLLBACK:
+            version = request.release.version
+            return f"{text} The rollback did not complete. To reach {version}, roll back again."
         if should_offer_rollback(request):
             return f"{text} Roll back to restore the last good state."
         return explain_reasons([Notice.DEPLOYMENT_FAILED("{problem}", problem=text)])

@@ -3,12 +3,18 @@
 from collections.abc import Collection
 from typing import Final
 
-from catalog.models import EnvironmentUserObjectPermission
 from catalog.permissions import Permission
-from integrations.notifications.kind import ChangeRequestNotification, get_deployer_ids
+from integrations.notifications.kind import (
+    ChangeRequestNotification,
+    explain_reasons,
+    get_deployer_ids,
+    get_holder_ids,
+)
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 
 
 class ImmediateRollbackNotification(ChangeRequestNotification):
@@ -31,21 +37,19 @@ class ImmediateRollbackNotification(ChangeRequestNotification):
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         """Notify everyone else who can approve or deploy in the environment."""
-        grants = EnvironmentUserObjectPermission.objects.filter(
-            content_object=context.environment_id
-        )
-        approvers = grants.with_permission(Permission.APPROVE_CHANGE.codename)
-        team = {*approvers.values_list("user", flat=True), *get_deployer_ids(context)}
+        team = get_holder_ids(Permission.APPROVE_CHANGE, context) | get_deployer_ids(context)
         return team - {context.request.requested_by_id} if context.request else team
 
     def get_headline(self, request: ChangeRequest) -> str:
-        return f"of {request.environment.name} goes ahead, and is reviewed afterward"
+        status = "cannot start yet" if get_reasons(request, Effect.WAIT) else "goes ahead"
+        return f"of {request.environment.name} {status}, and is reviewed afterward"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
-        return (
-            f"{request.requested_by.display_name} is restoring {request.release.version} as an immediate "
-            "rollback. Check that it is expected."
+        text = (
+            f"{request.requested_by.display_name} requested an immediate rollback to "
+            f"{request.release.version}. Check that it is expected."
         )
+        return f"{text} {explain_reasons(get_reasons(request, Effect.WAIT))}".rstrip()
 
 
 KIND: Final = ImmediateRollbackNotification()

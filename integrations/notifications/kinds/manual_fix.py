@@ -3,10 +3,10 @@
 from collections.abc import Collection
 from typing import Final
 
-from catalog.models import EnvironmentUserObjectPermission
+from catalog.permissions import Permission
 from deployments.manual_fixes.audit_events import ManualFixEvent
 from deployments.manual_fixes.models import ManualFix
-from integrations.notifications.kind import NotificationType
+from integrations.notifications.kind import NotificationType, get_holder_ids
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 
@@ -25,14 +25,8 @@ class ManualFixNotification(NotificationType):
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         """Notify those who handle incidents in the environment, and those who can review the fix."""
-        grants = EnvironmentUserObjectPermission.objects.filter(
-            content_object_id=context.environment_id
-        )
-        return {
-            user_id
-            for permission in ("handle_incidents", "approve_change")
-            for user_id in grants.with_permission(permission).values_list("user_id", flat=True)
-        }
+        responders = get_holder_ids(Permission.HANDLE_INCIDENTS, context)
+        return responders | get_holder_ids(Permission.APPROVE_CHANGE, context)
 
     def compose(self, context: EventContext, message_id: str) -> Message:
         fix = ManualFix.objects.get(pk=context.data["manual_fix"])

@@ -3,9 +3,12 @@
 from collections.abc import Collection
 from typing import Final
 
-from catalog.models import EnvironmentUserObjectPermission
 from catalog.permissions import Permission
-from integrations.notifications.kind import ChangeRequestNotification, explain_reasons
+from integrations.notifications.kind import (
+    ChangeRequestNotification,
+    explain_reasons,
+    get_holder_ids,
+)
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
@@ -34,11 +37,7 @@ class WaitingForPinNotification(ChangeRequestNotification):
         return context.subject
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        grants = EnvironmentUserObjectPermission.objects.filter(
-            content_object=context.environment_id
-        )
-        grants = grants.with_permission(Permission.HANDLE_INCIDENTS.codename)
-        return set(grants.values_list("user", flat=True))
+        return get_holder_ids(Permission.HANDLE_INCIDENTS, context)
 
     def get_headline(self, request: ChangeRequest) -> str:
         return f"is approved, but {request.environment.name} is pinned"

@@ -21,7 +21,7 @@ def expect_restored(service: Service, rollback: str, good: str) -> None:
     service.expect(rollback, good)
     assert service.read_request(rollback)["approvals"] == []
     for name in ("bob", "carol"):
-        service.people.read_mail(name, rollback, "goes ahead")
+        service.people.read_mail(name, rollback, "is reviewed afterward")
     unpin(service)
 
 
