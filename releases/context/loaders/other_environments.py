@@ -19,10 +19,11 @@ if TYPE_CHECKING:
 
 
 def list_incoming_versions(context: "ChangeContext") -> list[ArtifactVersion]:
-    """Return none outside production, where a bad release does not spread to users."""
+    """Return what would be new in production. Restoring a version after a failed attempt spreads nothing."""
     if context.environment.tier != Tier.PRODUCTION:
         return []
-    return [step.to for step in context.steps if step.changes_content_or_commit]
+    changed = [step for step in context.steps if step.changes_content_or_commit]
+    return [step.to for step in changed if step.deployed_id != step.to.pk]
 
 
 def load_rolled_back_content(context: "ChangeContext") -> list[RollbackElsewhere]:

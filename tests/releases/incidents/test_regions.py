@@ -78,6 +78,16 @@ def test_fix_adds_no_risk_where_the_bad_release_already_runs(team):
     assert CODE not in get_codes(team.promote(team.submit(), region))
 
 
+def test_failed_attempt_is_undone_alone_although_another_region_rolled_back(team):
+    region = add_region(team, "us", team.ship(team.submit()))
+    team.ship(team.restore(environment=region))
+    failed = team.submit()
+    team.approve(failed, team.ann)
+    assert team.starts(failed)
+    submit_manual_result(failed.deployments.get().pk, result="failed", comment="No.", by=team.ann)
+    assert team.restore().state == "queued"
+
+
 def test_skipped_and_failed_releases_count(team):
     region, skipped, failed = add_region(team, "us"), team.ship(team.submit()), team.submit()
     team.approve(failed, team.ann)
