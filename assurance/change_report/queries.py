@@ -83,7 +83,7 @@ SELECT to_json(row)::text FROM (
                 ARRAY(SELECT t.number FROM tickets_ticket t WHERE t.change_request_id = cr.number) AS tickets,
                 cr.is_immediate, (SELECT json_build_object('outcome', outcome, 'by', reviewed_by_id,
                         'is_late', coalesce(reviewed_at, statement_timestamp()) > due_at)
-                    FROM releases_review WHERE change_request_id = cr.number AND cr.is_immediate) AS review,
+                    FROM releases_review WHERE change_request_id = cr.number) AS review,
                 (SELECT stopped_at IS NOT NULL FROM deployments_deployment WHERE id = c.deployment)
                     AS was_stopped,
                 {NOT_APPLIED_SQL} AS not_applied,

@@ -181,7 +181,8 @@ def _get_exceptions(record: Record, people: People) -> Iterator[ChangeException]
         yield ChangeException(ExceptionCode.UNKNOWN_AUTHOR, DOUBTS[Doubt.UNKNOWN_AUTHOR])
     if (review := record["review"]) and review["is_late"]:
         state = "was completed after its deadline" if review["by"] else "is overdue"
-        message = f"The review of this immediate rollback {state}."
+        subject = "immediate rollback" if record["is_immediate"] else "emergency change"
+        message = f"The review of this {subject} {state}."
         yield ChangeException(ExceptionCode.REVIEW_OVERDUE, message, people.get(review["by"]))
     yield from _get_remarks(record, people)
 

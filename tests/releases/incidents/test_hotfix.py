@@ -1,11 +1,12 @@
 import pytest
+from django.utils import timezone
 
 from catalog.errors import NotPermitted
 from releases.actions.activate_policy import activate_policy
 from releases.actions.approve import approve
 from releases.actions.comment import add_comment
 from releases.errors import StaleStatement
-from releases.models import Pin
+from releases.models import Pin, Review
 from tests import factories
 from tests.guarantees.one_person.case import tomorrow
 from tests.releases.incidents.team import SMALL_TEAM, get_codes
@@ -126,3 +127,10 @@ def test_revert_does_not_bring_back_the_commit(team, count, registrar, returns):
         commit = {"id": str(number + 1) * 40, "title": "Revert", "reverts": [version.commit]}
         version = team.build(commit=commit["id"], commits=[commit], by=getattr(team, registrar))
     assert ("refused_commit" in get_codes(team.request(version))) == returns
+
+
+def test_overdue_review_is_an_exception_in_the_change_report(team):
+    emergency = team.ship(team.submit(kind="emergency"))
+    Review.objects.update(due_at=timezone.now())
+    exceptions = team.get_report_row(emergency)["exceptions"]
+    assert [row["code"] for row in exceptions] == ["review_overdue", "emergency"]
