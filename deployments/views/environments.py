@@ -5,9 +5,10 @@ from http import HTTPStatus
 from typing import Any
 from zlib import crc32
 
+from django.contrib import messages
 from django.db.models import FilteredRelation, Q, QuerySet
 from django.http import HttpRequest, HttpResponse
-from django.shortcuts import render
+from django.shortcuts import redirect, render
 from django.urls import reverse
 from django.utils import timezone
 
@@ -51,7 +52,7 @@ from releases.changes.list_rows import (
 from releases.changes.responders import describe_who_can_unlock, describe_who_can_unpin
 from releases.forms.calendar import LockForm
 from releases.history import DeploymentHistory
-from releases.history.rollback_links import DEFAULT_STATE, get_rollback_url
+from releases.history.rollback_links import DEFAULT_STATE, get_rollback_url, should_offer_rollback
 from releases.models import ChangeKind, ChangeRequest, Lock, Pin, PolicyActivation
 from releases.policy.approval_preview import describe_required_approvals, parse_loaded_policies
 from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
@@ -77,6 +78,21 @@ class EnvironmentPage(BaseTargetPage):
     @property
     def crumbs(self) -> list[tuple[str, str]]:
         return super().crumbs[:-1]
+
+    def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        """After someone else has rolled back, a failure message must not lead further back."""
+        failed = self._find_linked_failure()
+        if failed and not should_offer_rollback(failed):
+            text = f"Another deployment has followed {failed.label}. Check what runs before you roll back."
+            messages.info(request, text)
+            return redirect(self.environment_url)
+        return super().get(request, **kwargs)
+
+    def _find_linked_failure(self) -> ChangeRequest | None:
+        number = self.request.GET.get("failed", "")[:18]
+        if not number.isdecimal():
+            return None
+        return self.environment.change_requests.filter(pk=int(number)).first()
 
     def get_context(self) -> dict[str, Any]:
         environment = self.environment

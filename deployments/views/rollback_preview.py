@@ -79,7 +79,8 @@ def preview_plan(plan: RollbackPlan, environment: Environment, user: User) -> Pl
     evaluation = simulate_rollback(plan, environment, by=user)
     risks = [row for row in evaluation.find_risks() if row.findings]
     is_enforced = not environment.report_only
-    approvers = _describe_approvers(evaluation) if is_enforced and evaluation.policy else ""
+    can_proceed = is_enforced and evaluation.policy and not evaluation.blockers
+    approvers = _describe_approvers(evaluation) if can_proceed else ""
     requested = (
         environment.change_requests.open().filter(restores=plan.state.after.state_id).first()
     )

@@ -18,6 +18,11 @@ def get_rollback_url(environment: Environment, to: str = DEFAULT_STATE) -> str:
     return f"{page}?rollback={to}"
 
 
+def get_failure_rollback_url(failed: ChangeRequest) -> str:
+    """Return a link for messages. It opens the dialog only while nothing has followed the failure."""
+    return f"{get_rollback_url(failed.environment)}&failed={failed.number}"
+
+
 def should_offer_rollback(request: ChangeRequest) -> bool:
     """Return whether it is the latest attempt, may be partly deployed, and follows a successful one."""
     attempts = EnvironmentState.objects.filter(

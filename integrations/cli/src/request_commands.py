@@ -108,7 +108,7 @@ def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Na
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
-    if created.get("immediate"):
+    if created.get("immediate") and created["state"] != "blocked":
         client.console.item("Your team is notified, and another person reviews it afterward.")
     for risk in created["risks"]:
         if risk["code"] == "skipped_versions" and not args.to:

@@ -14,7 +14,7 @@ from integrations.notifications.kind import (
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url
 from releases.audit_events import ReleaseEvent
-from releases.history.rollback_links import get_rollback_url, should_offer_rollback
+from releases.history.rollback_links import get_failure_rollback_url, should_offer_rollback
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Notice
 
@@ -74,7 +74,7 @@ class DeploymentFailedNotification(ChangeRequestNotification):
             return message
         return replace(
             message,
-            url=build_absolute_url(get_rollback_url(request.environment)),
+            url=build_absolute_url(get_failure_rollback_url(request)),
             action="Roll back",
             facts=(*message.facts, ("Deployment", message.url)),
             payload={**message.payload, "url": message.url},

@@ -40,7 +40,7 @@ def exempt_recent_state(
             return finding._replace(outcome=replace(finding.outcome, satisfied_by=advice))
         if waiver and covers_finding(context, waiver, failure):
             return _warn(
-                finding, failure, f"Waiver {waiver.pk} covered this, and no longer applies."
+                finding, failure, f"Waiver {waiver.pk} covered this, but not for this request."
             )
         if key in only_vulnerable:
             return _warn(finding, failure, "Vulnerabilities do not block this rollback.")

@@ -10,7 +10,7 @@ from integrations.notifications.channels import webhook
 from integrations.notifications.event_contexts import load_event_contexts
 from integrations.notifications.kinds.failed import KIND
 from releases.audit_events import ReleaseEvent
-from releases.history.rollback_links import get_rollback_url
+from releases.history.rollback_links import get_failure_rollback_url, get_rollback_url
 from tests import factories
 from tests.deployments.scenario import run
 from tests.deployments.stop import test_reported
@@ -79,6 +79,17 @@ def test_failure_message_links_to_the_dialog(pipeline, hung):
     [context] = load_event_contexts(Event.objects.filter(type=ReleaseEvent.FAILED))
     assert {user.pk for user in users} <= set(KIND.get_recipient_ids(context))
     message = KIND.compose(context, "1")
-    assert message.url.endswith(get_rollback_url(hung.environment))
+    assert get_rollback_url(hung.environment) in message.url
     event = webhook.build_cdevent(message, is_legacy=False)
     assert event["subject"]["content"]["url"].endswith(f"/change-requests/{hung.label}/")
+
+
+def test_failure_link_does_not_lead_further_back_after_the_rollback(client, pipeline, hung):
+    pipeline.report(hung, "failed")
+    url, user = get_failure_rollback_url(hung), on_call(hung.project)
+    client.force_login(user)
+    assert 'id="rollback-risks"' in client.get(url).text
+    pipeline.assert_restores(roll_back(hung.environment, reason=REASON, by=user).number)
+    response = client.get(url, follow=True)
+    assert f"Another deployment has followed {hung.label}" in response.text
+    assert "rollback" not in response.wsgi_request.GET
