@@ -1,6 +1,6 @@
 """Open and resolve findings automatically. Called inside an action that has locked the environment."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
@@ -18,7 +18,7 @@ from deployments.findings.configuration.storage import save_diff
 from deployments.findings.context import DetectionContext
 from deployments.findings.context_builder import build_detection_context
 from deployments.findings.jobs import record_finished_jobs
-from deployments.findings.kinds import unapproved_image
+from deployments.findings.kinds import drift, unapproved_image
 from deployments.findings.pending import Detection, ProblemGracePeriodTracker
 from deployments.findings.pointers import detect_pointer_problems
 from deployments.findings.registry import detect_problems, get_finding_kinds
@@ -158,15 +158,35 @@ def _apply_detections(
     )
     unresolved = {(row.kind, row.place): row for row in rows}
     current = {(kind.name, problem.location): problem for kind, problem in detected}
+    restored = list(_find_restored_drift(context, unresolved))
+    current |= {(drift.KIND.name, problem.location): problem for problem in restored}
     _update_unresolved(context, unresolved, current, now)
+    reported = {*unresolved, *((unapproved_image.KIND.name, row.location) for row in restored)}
     new = [
-        (kind, problem) for kind, problem in due if (kind.name, problem.location) not in unresolved
+        (kind, problem) for kind, problem in due if (kind.name, problem.location) not in reported
     ]
     for kind, problem in new[:MAX_FINDINGS_PER_SYNC]:
         _open(context, kind, problem)
     if len(new) > MAX_FINDINGS_PER_SYNC:
         pending.next_check_at = now
     _schedule_acceptance_expiry(pending, rows, now)
+
+
+def _find_restored_drift(
+    context: DetectionContext, unresolved: Mapping[tuple[str, str], Finding]
+) -> Iterator[DetectedProblem]:
+    """Yield the drift that a failed deployment has restored. Gatehouse then owns the changed field."""
+    for bound in context.bound:
+        finding = unresolved.get((drift.KIND.name, bound.location))
+        if finding is None or bound.specified is None or bound.approved is None:
+            continue
+        facts = {name: value for name, value in finding.facts.items() if name != ADOPTION_KEY}
+        is_unchanged = (facts.get("image"), facts.get("approved")) == (
+            bound.specified.image,
+            bound.approved.digest,
+        )
+        if is_unchanged and not bound.specified.by:
+            yield DetectedProblem(bound.location, finding.sentence, facts)
 
 
 def _update_unresolved(

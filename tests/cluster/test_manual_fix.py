@@ -5,13 +5,16 @@ import pytest
 from deployments.findings.remediation import adopt_live_state
 from deployments.live_state.rollback import roll_back
 from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
+from deployments.runner.deploy import run_deployment
 from models_registry.models import Finding
 from releases.models import ChangeRequest
 from tests import factories
 from tests.assurance.change_report.report import read_rows
 from tests.cluster.drift_scenario import WatchedNamespace
 from tests.deployments.scenario import run
+from tests.deployments.stop.support import stop
 from tests.integrations.cli.test_outage import UNDO
+from tests.support.wait import wait_for
 
 FIX = factories.digest("fix")
 
@@ -66,6 +69,27 @@ def test_release_after_a_recorded_fix_deploys_and_ends_the_adoption(watched, fol
     if following == "same digest":  # kubectl now shares the field
         watched.deploy(later := team.version())
         assert get_image(watched).endswith(later.digest)
+
+
+def test_fix_stays_recorded_when_the_next_release_is_stopped(watched):
+    set_image(watched)
+    watched.observe(lambda observation: {row.digest for row in observation.images} == {FIX})
+    finding = record(watched.scenario).finding
+    watched.kubectl("create", "quota", "full", "--hard=pods=1")
+    wait_for(lambda: watched.get("quota/full")["status"].get("used"), seconds=60)
+    request = watched.scenario.request()
+    assert run_deployment(request.number, worker="one")
+    stop(request)
+    run(request)
+
+    assert get_image(watched).endswith(FIX)
+    findings = watched.observe(
+        lambda observation: not any(row.specified[0].by for row in observation.workloads)
+    )
+    assert findings == [finding]
+    watched.kubectl("delete", "quota", "full")
+    watched.deploy()
+    watched.watch_until(lambda: not Finding.objects.unsettled().exists())
 
 
 def test_record_unblocks_a_waiting_release_but_covers_no_later_change(watched):
