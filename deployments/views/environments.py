@@ -163,6 +163,7 @@ class EnvironmentPage(BaseTargetPage):
             )
             if dialog.plan and is_open
             else None,
+            "also": self.request.POST.getlist("also"),
             "drift_finding": self._find_drift(),
             "stop_plan": find_stop_plan(self.environment) if history.running else None,
             "rollback_approvers": describe_required_approvals(

@@ -290,7 +290,8 @@ def _explain_closed_review(request: ChangeRequest) -> tuple[str, str]:
         )
     state = ChangeRequestState(request.state)
     phrase = _CLOSED_PHRASES.get(state) or f"is {state.label.lower()}"
-    return "Review closed", f"{request.label} {phrase}."
+    title = "Approvals closed" if request.is_reviewed_afterward else "Review closed"
+    return title, f"{request.label} {phrase}."
 
 
 def _explain_state(state: ChangeRequestState, detail: ChangeRequestDetail) -> tuple[str, str]:

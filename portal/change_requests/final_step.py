@@ -19,7 +19,7 @@ from portal.change_requests.stopping import add_stop
 from releases.changes.list_rows import get_change_request_url
 from releases.history.rollback_links import get_rollback_url, should_offer_rollback
 from releases.history.superseding import get_superseded_by
-from releases.models import ChangeKind
+from releases.models import ChangeKind, ChangeRequest
 from releases.records.notes import describe_holds
 from releases.states import ChangeRequestState
 
@@ -174,6 +174,11 @@ def _describe_final_state(detail: ChangeRequestDetail) -> NextStep:
     tone, title, text = FINAL_STATE_HANDLERS[state](detail)
     may_submit = detail.permissions.has(Permission.SUBMIT_CHANGE, request.environment_id)
     if request.kind == ChangeKind.ROLLBACK and state != _State.ROLLED_BACK and may_submit:
+        if later := _find_later_rollback(detail):  # another one would go further back
+            url = get_change_request_url(later)
+            return NextStep(
+                tone=tone, title=title, text=text, action_url=url, action_label=f"View CR-{later}"
+            )
         url = get_rollback_url(request.environment)
         return NextStep(
             tone=tone, title=title, text=text, action_url=url, action_label="Roll back again"
@@ -181,7 +186,8 @@ def _describe_final_state(detail: ChangeRequestDetail) -> NextStep:
     if may_submit and detail.deployment and should_offer_rollback(request):
         url = get_rollback_url(request.environment)
         return NextStep(tone=tone, title=title, text=text, action_url=url, action_label="Roll back")
-    url = get_copy_url(detail)
+    was_stopped = detail.deployment and detail.deployment.stopped_at
+    url = "" if was_stopped else get_copy_url(detail)
     return NextStep(
         tone=tone,
         title=title,
@@ -189,6 +195,12 @@ def _describe_final_state(detail: ChangeRequestDetail) -> NextStep:
         action_url=url,
         action_label="Copy to new request" if url else "",
     )
+
+
+def _find_later_rollback(detail: ChangeRequestDetail) -> int | None:
+    later = ChangeRequest.objects.deployed_since(detail.change_request)
+    rollbacks = later.filter(kind=ChangeKind.ROLLBACK)
+    return rollbacks.order_by("deployed_at").values_list("number", flat=True).first()
 
 
 def _describe_rejected(detail: ChangeRequestDetail) -> tuple[str, str, str]:

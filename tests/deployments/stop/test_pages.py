@@ -93,3 +93,13 @@ def test_failure_link_does_not_lead_further_back_after_the_rollback(client, pipe
     response = client.get(url, follow=True)
     assert f"Another deployment has followed {hung.label}" in response.text
     assert "rollback" not in response.wsgi_request.GET
+
+
+def test_failed_rollback_is_not_offered_again_after_its_repetition(read, pipeline, hung):
+    pipeline.report(hung, "failed")
+    failed = roll_back(hung.environment, reason=REASON, by=on_call(hung.project))
+    pipeline.report(pipeline.start(failed), "failed")
+    assert get_primary(read(failed))[1] == "Roll back again"
+    again = roll_back(hung.environment, reason=REASON, by=on_call(hung.project))
+    pipeline.assert_restores(again.number)
+    assert get_primary(read(failed))[1] == f"View {again.label}"

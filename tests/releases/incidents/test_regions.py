@@ -137,7 +137,9 @@ def test_rolls_back_everywhere_under_each_policy(team, surface):
     add_region(team, "africa")
     if surface == "dialog":
         dialog, send = team.open_dialog(team.ben)
-        send(also=re.findall(r'name="also" value="([^"]+)"', dialog))
+        also = re.findall(r'name="also"\s+value="([^"]+)"', dialog)
+        assert len(re.findall(r"\schecked\b", send(also=also, reason="").text)) == len(also)
+        send(also=also)
     else:
         url = "/api/v1/projects/orders/environments/production/rollback/"
         for _ in range(2):
