@@ -20,9 +20,8 @@ def _build_blockers(pin_ids: Sequence[int]) -> Iterator[StartBlocker]:
     for pin in queryset.select_related("environment__project", "change_request__release"):
         rollback = pin.change_request
         reason = Wait.PINNED(
-            "{environment} is pinned because CR-{change_request} rolled it back to {release}."
-            if rollback.deployed_at
-            else "{environment} is pinned because CR-{change_request} tried to roll it back to {release}.",
+            "{environment} is pinned because CR-{change_request} {result} to {release}.",
+            result="rolled it back" if rollback.deployed_at else "tried to roll it back",
             environment=pin.environment,
             change_request=rollback.number,
             release=rollback.release,

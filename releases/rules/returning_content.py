@@ -17,9 +17,12 @@ def find_refused_commits(context: ChangeContext) -> list[Reason]:
         is_added = version.commit in context.release_history.commits
         if is_rolled_back:
             was_deployed = any(row.number == number and row.deployed_at for row in builds)
-            reason = Risk.REFUSED_COMMIT(
+            template = (
                 "It brings back commit {commit:.8} of CR-{change_request}, which was rolled back"
-                + ("." if was_deployed else " or stopped."),
+            )
+            template += "." if was_deployed else " or stopped."
+            reason = Risk.REFUSED_COMMIT(
+                template,
                 commit=commit,
                 change_request=number,
             )

@@ -58,10 +58,13 @@ def find_in_earlier_requests(context: ChangeContext) -> Iterator[Reason]:
 
 def find_rollbacks_elsewhere(context: ChangeContext) -> Iterator[Reason]:
     for row in context.past.rollbacks_elsewhere:
+        template = "{subject} {state} in {environment} (CR-{change_request})."
+        if row.is_included:
+            template = (
+                "It includes {subject}, which {state} in {environment} (CR-{change_request})."
+            )
         risk = Risk.ROLLED_BACK_ELSEWHERE(
-            "It includes {subject}, which {state} in {environment} (CR-{change_request})."
-            if row.is_included
-            else "{subject} {state} in {environment} (CR-{change_request}).",
+            template,
             subject=row.subject,
             state=row.status,
             environment=row.environment,

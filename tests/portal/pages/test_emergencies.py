@@ -28,7 +28,7 @@ def test_emergency_change_is_highlighted_until_reviewed(world, as_):
     review = Review.objects.get()
     owner = review.owner.username
     assert owner not in {"priya", "omar", "tom", "sofia"}  # the requester, deployer and approvers
-    assert "Emergency changes to review" in page_text(as_(owner).get("/"))
+    assert "Emergency changes and rollbacks to review" in page_text(as_(owner).get("/"))
     assert "Submit review" not in page_text(as_("vera").get(page))
     Review.objects.update(due_at=timezone.now())
     assert "Normal changes in Payments are blocked" in page_text(as_("vera").get(page))
@@ -40,5 +40,5 @@ def test_emergency_change_is_highlighted_until_reviewed(world, as_):
     text = page_text(as_("vera").get(page))
     assert f"Reviewed by {factories.person(owner).full_name}" in text
     assert "Test refunds too." in text
-    assert "Emergency changes to review" not in page_text(as_(owner).get("/"))
+    assert "Emergency changes and rollbacks to review" not in page_text(as_(owner).get("/"))
     assert "Emergency change in staging" not in page_text(as_("vera").get("/projects/payments/"))
