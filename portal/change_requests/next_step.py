@@ -23,7 +23,7 @@ from portal.change_requests.pipeline_run import describe_pipeline_run
 from portal.change_requests.step_notice import EARLIER_RESULTS_NOTE, NextStep
 from portal.change_requests.stopping import describe_stopping, describe_wait_for_attempt
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
-from releases.changes.responders import describe_who_can_deploy
+from releases.changes.responders import describe_who_can_deploy, describe_who_can_unlock
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.context.dry_run import DryRunResult
 from releases.reasons import Effect, Wait
@@ -105,7 +105,11 @@ def _describe_scheduled(detail: ChangeRequestDetail) -> NextStep:
         get_reasons(detail.change_request, Effect.WAIT),
     )
     if starts_at is None:
-        return NextStep(tone="active", title="Approved, but cannot start yet", reasons=waits)
+        is_locked = any(reason.code == Wait.LOCKED for reason in waits)
+        text = describe_who_can_unlock(detail.change_request.environment) if is_locked else ""
+        return NextStep(
+            tone="active", title="Approved, but cannot start yet", text=text, reasons=waits
+        )
     text = f"Deployment starts on {format_local_time(starts_at)}."
     others = waits if starts_at != detail.change_request.not_before else []
     return NextStep(tone="active", title="Approved and scheduled", text=text, reasons=others)

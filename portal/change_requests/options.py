@@ -9,7 +9,6 @@ from django.urls import reverse
 from catalog.permissions import Permission
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.approvals.waiver_reviewers import list_who_can_waive
-from releases.changes.responders import describe_who_can_unlock
 from releases.models import ChangeKind, WaiverRequest, WaiverRequestState
 from releases.reasons import Blocker, Effect, Wait
 from releases.reasons.stored import get_reasons
@@ -40,8 +39,8 @@ def get_options(detail: ChangeRequestDetail) -> list[Option]:
     request = detail.change_request
     if request.state == ChangeRequestState.BLOCKED:
         return [*_offer_fix(detail), *_offer_emergency(detail), *_offer_waiver(detail)]
-    if request.state == ChangeRequestState.SCHEDULED:
-        return [*_offer_unlock(detail), *_offer_calendar(detail)]
+    if request.state == ChangeRequestState.SCHEDULED and request.held_until != request.not_before:
+        return list(_offer_calendar(detail))
     return []
 
 
@@ -160,18 +159,8 @@ def _offer_waiver_request(detail: ChangeRequestDetail) -> Option:
     )
 
 
-def _offer_unlock(detail: ChangeRequestDetail) -> Iterator[Option]:
-    request = detail.change_request
-    if any(row.code == Wait.LOCKED for row in get_reasons(request, Effect.WAIT)):
-        environment = request.environment
-        url = reverse("deployments:environment", args=[request.project.slug, environment.name])
-        yield Option(describe_who_can_unlock(environment), url, f"View {environment.name}")
-
-
 def _offer_calendar(detail: ChangeRequestDetail) -> Iterator[Option]:
     request = detail.change_request
-    if request.held_until == request.not_before:
-        return
     yield Option(
         "Wait: it starts when the restriction ends. Users who manage the calendar can override a freeze.",
         f"{reverse('releases:calendar')}?{urlencode({'project': request.project.slug})}",

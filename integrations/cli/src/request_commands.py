@@ -21,6 +21,7 @@ from integrations.cli.src.ci import detect_ci, expand_variables, get_run_id
 from integrations.cli.src.detach import request_and_detach
 from integrations.cli.src.errors import (
     EXIT_FAILURE,
+    EXIT_PENDING,
     EXIT_SUCCESS,
     EXIT_USAGE,
     CommandError,
@@ -84,10 +85,22 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
         if created["kind"] != "rollback":
             raise
     print_rollback(client, created, args)
-    statuses = [track_other_rollback(client, row, args) for row in created.get("elsewhere", ())]
+    return track_rollbacks(client, created, args)
+
+
+def track_rollbacks(client: ApiClient, created: dict[str, Any], args: argparse.Namespace) -> int:
+    """Return the worst status, and end with the other environments that are still pending."""
+    others = created.get("elsewhere", [])
+    statuses = [track_other_rollback(client, row, args) for row in others]
+    pending = [row for row, status in zip(others, statuses) if status == EXIT_PENDING]
     if args.everywhere:
         client.console.result["elsewhere"] = created["elsewhere"]
     statuses.append(track_change_request(client, int(created["number"]), args))
+    for row in pending:
+        client.console.warn(
+            f"{row['environment']} is not rolled back yet. To follow it, run gatehouse wait "
+            f"CR-{row['change_request']}."
+        )
     return EXIT_FAILURE if EXIT_FAILURE in statuses else max(statuses)
 
 

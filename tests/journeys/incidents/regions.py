@@ -36,7 +36,16 @@ def bad_release_stops_spreading(service: Service, good: str) -> None:
 
 def roll_back_everywhere(service: Service, good: str) -> None:
     release_to(service, "v17.1", REGIONS[:2])
-    service.run("gatehouse rollback prod-eu --everywhere --reason 'Checkout still fails'")
+    lock = f"projects/{service.slug}/environments/prod-us/lock/"
+    service.people.call("dan", lock, {"reason": "Investigating errors"})
+    command = "gatehouse rollback prod-eu --everywhere --reason 'Checkout still fails' --wait"
+    for _ in range(2):  # the second run must not go further back
+        assert "prod-us is not rolled back yet" in service.run(
+            f"{command} --timeout 5 || [ $? = 8 ]"
+        )
+        service.expect(service.get_latest("prod-eu"), good, "prod-eu")
+    service.open_environment("dan", "prod-us")
+    service.people.tap("Unlock")
     expect_restored(service, good)
 
 
