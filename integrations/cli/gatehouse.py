@@ -4342,7 +4342,10 @@ def track_other_rollback(
     if number is None:
         client.console.warn(f"{name} was not rolled back. {result['error']}")
         return EXIT_FAILURE
-    client.console.info(f"CR-{number} requests the rollback of {name}.")
+    rollback = client.get(f"change-requests/{number}/")
+    version = rollback["release"]["version"]
+    client.console.info(f"CR-{number} requests the rollback of {name} to {version}.")
+    print_warnings(client, rollback)
     # A clearance is for the job of one environment.
     is_waiting = args.wait and args.wait_for not in ("clearance", "queued")
     return (wait_for_verdict if is_waiting else report_current_verdict)(client, number, args)
