@@ -50,6 +50,8 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
         old = running.get(version.artifact.name)
         name = version.artifact.name
         drift = detail.data.drift.get(name, Drift())
+        if old and old.digest == version.digest and not drift.running:
+            drift = _add_attempted_version(drift, detail, version)
         row = _build_row(
             version, old, workloads[name], is_downgrade=name in downgrades, drift=drift
         )
@@ -65,6 +67,17 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
         _build_unchanged_row(deployed) for name, deployed in running.items() if name not in names
     )
     return rows
+
+
+def _add_attempted_version(
+    drift: Drift, detail: ChangeRequestDetail, version: ArtifactVersion
+) -> Drift:
+    """Deploying the approved version again is a change if a failed deployment may have replaced it."""
+    for entry in reversed(detail.change_request.running or ()):
+        is_other = entry["artifact"] == version.artifact.name and entry["digest"] != version.digest
+        if is_other and not entry["is_certain"]:
+            return replace(drift, running=f"possibly {entry['version']}", digest=entry["digest"])
+    return drift
 
 
 def _find_not_applied(detail: ChangeRequestDetail) -> set[str]:

@@ -64,7 +64,7 @@ class DeploymentFailedNotification(ChangeRequestNotification):
             version = request.release.version
             return f"{text} The rollback did not complete. To reach {version}, roll back again."
         if should_offer_rollback(request):
-            return f"{text} Roll back to restore the last good state."
+            return f"{text} {_advise_rollback(request)}"
         return explain_reasons([Notice.DEPLOYMENT_FAILED("{problem}", problem=text)])
 
     def compose(self, context: EventContext, message_id: str) -> Message:
@@ -79,6 +79,13 @@ class DeploymentFailedNotification(ChangeRequestNotification):
             facts=(*message.facts, ("Deployment", message.url)),
             payload={**message.payload, "url": message.url},
         )
+
+
+def _advise_rollback(failed: ChangeRequest) -> str:
+    rollbacks = failed.environment.change_requests.open().filter(undoes=failed)
+    if rollback := rollbacks.first():
+        return f"{rollback.label} already requests the rollback."
+    return "Roll back to restore the last good state."
 
 
 KIND: Final = DeploymentFailedNotification()

@@ -11,10 +11,11 @@ from integrations.notifications.event_contexts import load_event_contexts
 from integrations.notifications.kinds.failed import KIND
 from releases.audit_events import ReleaseEvent
 from releases.history.rollback_links import get_failure_rollback_url, get_rollback_url
+from releases.models import ChangeRequest
 from tests import factories
 from tests.deployments.scenario import run
 from tests.deployments.stop import test_reported
-from tests.deployments.stop.support import REASON, on_call
+from tests.deployments.stop.support import REASON, on_call, stop
 
 pipeline, hung = test_reported.pipeline, test_reported.hung
 
@@ -103,3 +104,13 @@ def test_failed_rollback_is_not_offered_again_after_its_repetition(read, pipelin
     again = roll_back(hung.environment, reason=REASON, by=on_call(hung.project))
     pipeline.assert_restores(again.number)
     assert get_primary(read(failed))[1] == f"View {again.label}"
+
+
+def test_rollback_after_a_lost_deployment_names_what_it_replaces(read, pipeline, hung):
+    rollback = ChangeRequest.objects.get(pk=stop(hung, lost=True)["rollback"])
+    [context] = load_event_contexts(Event.objects.filter(type=ReleaseEvent.ERRORED))
+    assert f"{rollback.label} already requests the rollback." in KIND.compose(context, "1").text
+    pipeline.assert_restores(rollback.number)
+    page = read(rollback)
+    assert f"possibly {hung.release.artifact_versions.get().version}" in page
+    assert "1 of 1 item changed" in page
