@@ -151,7 +151,7 @@ def remove_requirement(document: Any, key: str) -> tuple[Any, str]:
     if not rules and field not in _LIST_FIELDS:
         # An empty list would require no approval. Without the list, the default rules apply.
         del updated[field]["approvals"]
-        if field == "rollback" and updated.pop(field):
+        if field == "rollback" and "immediate" not in updated[field] and updated.pop(field):
             raise InvalidInput(
                 "Removing this rule would allow rollbacks without approval. If you intend that, "
                 "edit the JSON document below."

@@ -343,7 +343,9 @@ def summarize_policy_version(version: PolicyVersion) -> dict[str, Any]:
         "duties": describe_separation_of_duties(policy),
         "standard": describe_standard_changes(policy),
         "emergencies": describe_emergency_rules(policy),
-        "rollbacks": describe_rollback_rules(policy) if policy.rollback is not None else [],
+        "rollbacks": describe_rollback_rules(policy)
+        if policy.rollback is not None or policy.immediate_rollback
+        else [],
         "json": format_policy_json(version.document),
     }
 

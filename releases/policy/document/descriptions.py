@@ -213,6 +213,8 @@ def describe_standard_changes(policy: Policy) -> list[str]:
 def describe_rollback_rules(policy: Policy) -> list[str]:
     rules = policy.rollback or ()
     lines = [f"{rule.title or rule.name}: {describe_approvers(rule)}" for rule in rules]
+    if policy.rollback is None:
+        lines = ["The normal approval rules apply."]
     lines = lines or ["No approval is required."]
     if immediate := policy.immediate_rollback:
         lines.append(
@@ -265,7 +267,7 @@ def describe_policy_sections(policy: Policy) -> list[PolicySection]:
         sections.append(
             PolicySection("Standard changes", "standard", "Standard changes", tuple(standard))
         )
-    if policy.rollback is not None:
+    if policy.rollback is not None or policy.immediate_rollback:
         lines = tuple(describe_rollback_rules(policy))
         sections.append(PolicySection("Rollbacks", "rollback", "Rollbacks", lines))
     if policy.emergency.needs_incident or policy.emergency.skip_prerequisites:

@@ -274,7 +274,7 @@ class Policy:
             else EmergencyRules(),
             rollback=(
                 tuple(_parse_approval_rule(rule) for rule in document["rollback"]["approvals"])
-                if "rollback" in document
+                if "approvals" in document.get("rollback", {})
                 else None
             ),
             immediate_rollback=_parse_immediate(document.get("rollback", {}).get("immediate")),

@@ -71,6 +71,13 @@ def test_limit_counts_from_when_the_state_was_replaced(team, hours, state):
     assert team.restore().state == state
 
 
+@pytest.mark.parametrize(("requester", "state"), [("ben", "queued"), ("cai", "awaiting_approval")])
+def test_immediate_alone_keeps_the_normal_rules_for_others(make_team, requester, state):
+    team = make_team(rollback={"immediate": {"roles": ["on-call"]}})
+    team.ship(team.submit())
+    assert team.restore(getattr(team, requester)).state == state
+
+
 def test_limit_applies_until_the_start(team):
     team.ship(team.submit())
     lock_environment(team.production, reason="Wait.", by=team.ben)
