@@ -7,6 +7,7 @@ ON_CALL_ROLE: Final = "on-call"
 """A custom role can have this slug instead, because it was free until 0.7.0."""
 
 _IMPLIED_BY: Final = {"handle_incidents": "deploy_to_environment", "add_quarantine": "bar_content"}
+NARROW_PERMISSIONS: Final = list(_IMPLIED_BY)
 
 
 def get_granting_codenames(codename: str) -> list[str]:

@@ -7,6 +7,7 @@ from audit.privacy.states import ErasureState
 from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.actions.erase_user import erase_user, repeat_erasures_after_restore
 from catalog.actions.expire_memberships import expire_memberships
+from catalog.actions.restore_narrow_grants import restore_narrow_grants
 from catalog.actions.stop_revoked_token_work import (
     find_recently_revoked_tokens,
     stop_work_from_revoked_tokens,
@@ -20,6 +21,7 @@ def sweep_memberships() -> None:
     """End expired memberships, and start or end due delegations."""
     with use_request_origin(RequestOrigin("worker")):
         expire_memberships()
+        restore_narrow_grants()
         sync_all_delegations()
 
 

@@ -54,6 +54,8 @@ TABLES_WITH_DELETES = {
 
 REVIEWED: dict[str, str] = {}
 """New rules on old tables, each with the reason why the previous release's writes satisfy it."""
+RESTORED_PERMISSIONS = {"add_quarantine", "handle_incidents"}
+"""No released role has them, and ``restore_narrow_grants`` restores what the previous release deletes."""
 
 
 def find_breaking_changes(old: Snapshot, new: Snapshot) -> list[str]:
@@ -69,6 +71,7 @@ def find_breaking_changes(old: Snapshot, new: Snapshot) -> list[str]:
         *(
             f"The previous release would delete grants of the new {model} permission {codename}."
             for model, codename in added_permissions
+            if codename not in RESTORED_PERMISSIONS
         ),
     ]
 

@@ -3,10 +3,13 @@ from django.utils import timezone
 
 from assurance.reconciliation import reconcile
 from catalog.actions.create_role import add_missing_built_in_roles, create_role
+from catalog.actions.restore_narrow_grants import restore_narrow_grants
 from catalog.actions.update_environment import update_environment
 from catalog.errors import AlreadyExists, NotPermitted
-from catalog.models import Role
+from catalog.models import EnvironmentUserObjectPermission, ProjectUserObjectPermission, Role
+from catalog.permissions import Permission, has_permission
 from catalog.protection.access import role_needs_review
+from catalog.roles import NARROW_PERMISSIONS
 from deployments.actions.submit_manual_result import submit_manual_result
 from integrations.ci_gates.actions.check_gate import check_gate
 from releases.actions.add_quarantine import add_quarantine
@@ -110,3 +113,13 @@ def test_upgrade_adds_the_role(db):
     add_missing_built_in_roles()
     assert "handle_incidents" in Role.objects.get(slug="on-call", built_in=True).permissions
     assert all(result.ok for result in reconcile())
+
+
+def test_grants_that_the_previous_release_deleted_are_restored(team, django_assert_num_queries):
+    for table in (ProjectUserObjectPermission, EnvironmentUserObjectPermission):
+        table.objects.filter(permission__codename__in=NARROW_PERMISSIONS).delete()
+    restore_narrow_grants()
+    assert has_permission(team.ola, Permission.HANDLE_INCIDENTS, team.production)
+    assert has_permission(team.ola, Permission.ADD_QUARANTINE, team.project)
+    with django_assert_num_queries(1):
+        restore_narrow_grants()
