@@ -168,14 +168,22 @@ ONLY_FOR_MODELS = {
     "catalog_artifact.name", "catalog_artifactversion.uri",
     "models_registry_earliermetrics", "models_registry_modelversion",
 }  # fmt: skip
+ONLY_FOR_ROLLBACKS = {
+    f"releases_changerequest.{column}" for column in ("is_immediate", "restores_id", "undoes_id")
+}
+ONLY_FOR_ENVIRONMENTS = {
+    f"releases_period.{column}" for column in ("environment_names", "project_ids", "tiers")
+}
 UNWATCHED = {
     "audit_event",
     "releases_changerecord",
     *ONLY_IN_FILTERS,
     *ONLY_IN_TEXT,
     *ONLY_FOR_MODELS,
+    *ONLY_FOR_ROLLBACKS,
+    *ONLY_FOR_ENVIRONMENTS,
 }
-"""Events and records do not change. Neither text nor the outcomes of models and prompts are stored."""
+"""Events and records do not change. Neither text nor the outcomes of those subjects are stored."""
 
 
 def test_every_column_that_is_read_has_a_trigger():

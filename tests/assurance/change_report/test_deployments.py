@@ -95,7 +95,7 @@ def test_waiver_and_rollback_are_listed_without_failing_a_check():
     waived = team.request(team.build("ben", report=FAILED))
     team.waive(waived, by=team.sam)
     team.ship(team.refresh(waived))
-    team.ship(team.roll_back(first, by=team.ann))
+    team.ship(team.roll_back(first, by=team.cai))
 
     _, waiver, rollback = read_rows()
 

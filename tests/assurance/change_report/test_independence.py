@@ -105,7 +105,7 @@ def test_rollback_to_a_bot_commit_is_independent():
     team = Team()
     first = ship(team, team.build(RENOVATE), team.cai)
     ship(team, team.build("ben"), team.cai)
-    team.ship(team.roll_back(first, by=team.ann))
+    team.ship(team.roll_back(first, by=team.cai))
 
     assert [row.independent for row in read_rows()] == ["unknown", "yes", "yes"]
 

@@ -33,6 +33,7 @@ SCAN_GATE = {"name": "scan", "evidence": "vulnerabilities", "expression": "evide
 TABLES_WITHOUT_TRIGGER = {
     "deployments_watcher": "the lease is checked when the rows are read",
     "models_registry_modelversion": "verification does not decide whether there is a problem",
+    "manual_fixes_manualfix": "it only adds to a finding's message, which is not stored",
     "releases_pin": "a pin is not a problem",
     "releases_changerequest": "its release never changes",
     "releases_release": "immutable",

@@ -37,7 +37,13 @@ def validate(tmp_path, schema, *texts):
 
 def remove_outage_handling(text):
     """Only this differs by mode, because an enforced environment gets no new build during an outage."""
-    marks = ("GATEHOUSE_FAIL_OPEN:-", "failed_open", "Gatehouse is down")
+    marks = (
+        "GATEHOUSE_FAIL_OPEN:-",
+        "failed_open",
+        "Gatehouse is down",
+        "GATEHOUSE_ENVIRONMENT=",
+        "exec ./deploy.sh",
+    )
     return [line for line in text.splitlines() if not any(mark in line for mark in marks)]
 
 

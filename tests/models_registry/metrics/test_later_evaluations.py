@@ -99,7 +99,7 @@ def test_outage_gives_unknown_and_keeps_values_approvals_and_rollbacks(make_team
     assert verdict.json()["decision"] == "pending"  # a pipeline keeps waiting
     assert team.poll(approved).state == "queued"
     assert "unknown_metrics" in get_risks(approved)
-    assert team.poll(team.roll_back(first, by=team.ann)).state == "awaiting_approval"
+    assert team.poll(team.roll_back(first, by=team.cai)).state == "awaiting_approval"
     page = team.browser(team.ben).get(f"/model-versions/{version.pk}/").text
     assert "Latest metrics unknown" in page
     assert "0.93" in page
