@@ -18,7 +18,11 @@ from releases.policy.document import (
     UnknownAuthorsAction,
     validate,
 )
-from releases.policy.document.schema import _MESSAGE_BUILDERS, load_policy_schema
+from releases.policy.document.schema import (
+    _MESSAGE_BUILDERS,
+    find_schema_problems,
+    load_policy_schema,
+)
 
 ROLES = frozenset({"engineering", "security", "product-owner", "risk-and-compliance"})
 KINDS = frozenset({"junit", "metrics", "sarif"})
@@ -257,7 +261,7 @@ def test_evidence_kinds_are_checked_only_when_known():
 
 def test_schema_is_valid_and_every_keyword_has_a_message():
     Draft202012Validator.check_schema(load_policy_schema())
-    structure = {"$ref", "properties", "items", "additionalProperties", "required"}
+    structure = {"$ref", "properties", "items", "additionalProperties", "required", "if", "else"}
     notes = {"$schema", "$id", "$defs", "title", "description"}
     used = set()
 
@@ -266,12 +270,19 @@ def test_schema_is_valid_and_every_keyword_has_a_message():
         for name in ("properties", "$defs"):
             for child in schema.get(name, {}).values():
                 walk(child)
-        for child in [schema.get("items")]:
+        for child in map(schema.get, ("items", "else")):
             if child:
                 walk(child)
 
     walk(load_policy_schema())
     assert used - structure - notes <= set(_MESSAGE_BUILDERS)
+
+
+def test_rollback_section_needs_approvals_or_immediate():
+    document = {"schema": "gatehouse.policy/v1", "gates": [], "approvals": []}
+    [problem] = find_schema_problems(document | {"rollback": {}})
+    assert "approvals" in str(problem)
+    assert not find_schema_problems(document | {"rollback": {"immediate": {"roles": ["on-call"]}}})
 
 
 values = st.recursive(
