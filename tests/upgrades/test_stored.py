@@ -64,13 +64,15 @@ PASSWORD = "gatehouse-demo"
 MAX_VISITS_PER_VIEW = 2
 LINK = re.compile(r'href="(/[^"#]*)')
 SKIPPED_PREFIXES = ("/accounts/logout/", "/static/", "/api/")
-DELETE_ROLE = """
-WITH event AS (DELETE FROM audit_event WHERE stream = %(stream)s RETURNING id),
-    pending AS (DELETE FROM audit_pending WHERE event_id IN (SELECT id FROM event)),
-    disclosure AS (DELETE FROM audit_disclosure WHERE event_id IN (SELECT id FROM event)),
-    stream AS (DELETE FROM audit_stream WHERE stream = %(stream)s)
-DELETE FROM catalog_role WHERE id = %(role)s
-"""
+ON_CALL_TABLES = (
+    "catalog_role",
+    "audit_event",
+    "audit_stream",
+    "audit_disclosure",
+    "audit_pending",
+)
+"""`migrate` adds the role with an audit event. A downgrade keeps both, because the log is append-only."""
+SELECT_ROWS = "SELECT row::text FROM {} row"
 
 older_releases_in_drills = pytest.mark.parametrize(
     "stored",
@@ -87,17 +89,6 @@ def signed_in(username):
     return client
 
 
-def remove_added_roles(stored, reverted):
-    """`migrate` adds On call with an audit event. A downgrade keeps both, because the log is immutable."""
-    slugs = [slug for (slug,) in stored.rows("SELECT slug FROM catalog_role")]
-    added = reverted.rows("SELECT id, slug FROM catalog_role WHERE slug <> ALL(%s)", slugs)
-    with server().superuser(reverted.database) as superuser:
-        superuser.execute("SET session_replication_role = replica")
-        for pk, slug in added:
-            assert slug == "on-call"
-            superuser.execute(DELETE_ROLE, {"role": pk, "stream": f"role/{pk}"})
-
-
 @older_releases_in_drills
 def test_reverse_migrations_restore_original_data(stored, migrated):
     reverted = migrated.copy(f"{stored.database}_back")
@@ -105,8 +96,12 @@ def test_reverse_migrations_restore_original_data(stored, migrated):
     targets = dict.fromkeys(reverted.latest_migrations()) | stored.latest_migrations()
     with reverted.connected("gatehouse_owner"), fast_migrations():
         MigrationExecutor(connection).migrate(list(targets.items()))
-    remove_added_roles(stored, reverted)
-    assert reverted.content() == stored.content()
+    before, after = stored.content(), reverted.content()
+    for table in ON_CALL_TABLES:
+        if before.pop(table) != after.pop(table):
+            old, new = (set(copy.rows(SELECT_ROWS.format(table))) for copy in (stored, reverted))
+            assert (old - new, len(new - old)) == (set(), 1), table
+    assert after == before
     reverted.drop()
 
 
