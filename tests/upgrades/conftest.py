@@ -51,11 +51,11 @@ def opened(migrated, settings):
 
 
 @pytest.fixture
-def upgraded(opened, monkeypatch):
+def upgraded(stored, opened, monkeypatch):
     """Open a release's migrated data, with the clock set to an hour after its last event."""
     from django.utils import timezone  # noqa: PLC0415 -- needs Django
 
-    [[stopped]] = opened.rows("SELECT max(recorded_at) FROM audit_event")
+    [[stopped]] = stored.rows("SELECT max(recorded_at) FROM audit_event")
     offset = timezone.now() - stopped - timedelta(hours=1)
     now = timezone.now
     monkeypatch.setattr(timezone, "now", lambda: now() - offset)
