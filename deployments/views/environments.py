@@ -83,7 +83,7 @@ class EnvironmentPage(BaseTargetPage):
         """After someone else has rolled back, a failure message must not lead further back."""
         failed = self._find_linked_failure()
         if failed and not should_offer_rollback(failed):
-            text = f"Another deployment has followed {failed.label}. Check what runs before you roll back."
+            text = f"Another deployment has followed {failed.label}. Check the live state first."
             messages.info(request, text)
             return redirect(self.environment_url)
         return super().get(request, **kwargs)
