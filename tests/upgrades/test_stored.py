@@ -102,6 +102,8 @@ def test_reverse_migrations_restore_original_data(stored, migrated):
             old, new = (set(copy.rows(SELECT_ROWS.format(table))) for copy in (stored, reverted))
             assert (old - new, len(new - old)) == (set(), 1), table
     assert after == before
+    roles = "SELECT slug FROM catalog_role"
+    assert set(reverted.rows(roles)) - set(stored.rows(roles)) <= {("on-call",)}
     reverted.drop()
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from catalog.models import Environment, Tier
-from integrations.ci_identity.pipelines.plan import PipelinePlan
+from integrations.ci_identity.pipelines.plan import PipelinePlan, is_pipeline_target
 
 PROCEDURE: Final = "See docs/guides/rollback.md in the manual."
 _COPY_COMMANDS: Final = {"s3": "aws s3 cp {} {}", "gs": "gcloud storage cp {} {}"}
@@ -18,7 +18,9 @@ def is_deployed_during_outage(plan: PipelinePlan, environment: Environment) -> b
     """Restoring production must not downgrade staging, or depend on a build that a hotfix skipped there."""
     if environment.report_only or environment.tier == Tier.PRODUCTION:
         return True
-    return not any(row.tier == Tier.PRODUCTION for row in plan.environments)
+    return not any(
+        row.tier == Tier.PRODUCTION for row in filter(is_pipeline_target, plan.environments)
+    )
 
 
 def prepare_build(plan: PipelinePlan, environment: Environment) -> Iterator[str]:

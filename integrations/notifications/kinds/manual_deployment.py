@@ -27,7 +27,8 @@ class ManualDeploymentNotification(ChangeRequestNotification):
         return bool(request and request.awaits_deployer and request.kind != ChangeKind.PROMOTION)
 
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
-        return self.applies_to(context)
+        """Do not ask for a deployment that has been stopped, or has lost its clearance."""
+        return self.applies_to(context) and not (context.request and context.request.held_by)
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         return get_deployer_ids(context)

@@ -37,13 +37,7 @@ def validate(tmp_path, schema, *texts):
 
 def remove_outage_handling(text):
     """Only this differs by mode, because an enforced environment gets no new build during an outage."""
-    marks = (
-        "GATEHOUSE_FAIL_OPEN:-",
-        "failed_open",
-        "Gatehouse is down",
-        "GATEHOUSE_ENVIRONMENT=",
-        "exec ./deploy.sh",
-    )
+    marks = ("GATEHOUSE_FAIL_OPEN:-", "failed_open", "Gatehouse is down")
     return [line for line in text.splitlines() if not any(mark in line for mark in marks)]
 
 

@@ -1,8 +1,9 @@
-"""During an incident, messages and pages say what holds the recovery, and who can act."""
+"""During an incident, messages and pages name the blocker of a rollback, and who can act."""
 
 import pytest
 
 from audit.models import Event
+from deployments.actions.stop_deployment import stop_deployment
 from deployments.actions.submit_manual_result import submit_manual_result
 from integrations.notifications.event_contexts import load_event_contexts
 from integrations.notifications.kinds import failed, immediate_rollback, manual_deployment
@@ -15,7 +16,7 @@ def get_last_context(kind):
 
 
 @pytest.mark.parametrize("is_locked", [False, True])
-def test_immediate_rollback_is_announced_with_what_holds_it(team, is_locked):
+def test_immediate_rollback_message_names_its_blocker(team, is_locked):
     team.ship(team.submit())
     if is_locked:
         lock_environment(team.production, reason="Restoring a backup.", by=team.ann)
@@ -38,7 +39,8 @@ def test_manual_rollback_names_and_notifies_the_deployers(team):
     assert kind.applies_to(context)
     assert set(kind.get_recipient_ids(context)) == {team.ann.pk}
     assert "Ask Ann to deploy it and report the result." in team.read(rollback, team.ben)
-    submit_manual_result(rollback.deployments.get().pk, result="succeeded", by=team.ann)
+    assert kind.is_still_relevant(context, team.ann.pk)
+    stop_deployment(rollback, reason="Wrong state.", by=team.ben)
     assert not kind.is_still_relevant(get_last_context(kind), team.ann.pk)
 
 

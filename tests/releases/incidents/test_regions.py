@@ -166,7 +166,7 @@ def test_everywhere_completes_a_rollback_instead_of_going_further_back(team):
     assert create_api_client(team.sam).post(url, body, format="json").status_code == 403
 
 
-def test_prerequisite_that_was_rolled_back_says_so(team):
+def test_prerequisite_gate_reports_a_rollback(team):
     region = add_region(team, "us", requires={"verified_in": ["production"]})
     request = team.promote(team.ship(team.submit()), region)
     team.ship(team.restore())
