@@ -7,14 +7,23 @@ from django.core.management import call_command
 from django.utils import timezone
 from rest_framework.test import APIClient
 
-from catalog.models import ApiToken, User, get_system_user
+from catalog.models import (
+    ApiToken,
+    EnvironmentUserObjectPermission,
+    ProjectUserObjectPermission,
+    User,
+    get_system_user,
+)
+from catalog.tasks import sweep_memberships
 from models_registry.actions.lease import claim_sync_lease, release_sync_lease
 from models_registry.actions.record_deletions import mark_versions_deleted
 from models_registry.models import RegisteredModel
 from releases.models import LiftedBlock, Release
+from tests import factories
 from tests.e2e.api_client import ApiClient
 from tests.support.api_scenario import JUNIT, POLICY
 from tests.support.wait import wait_for
+from tests.upgrades.schema_changes import RESTORED_PERMISSIONS
 
 PROJECT = "projects/rolling/"
 ENVIRONMENT = f"{PROJECT}environments/test/"
@@ -73,6 +82,35 @@ def approve_in_both(path: str, *, old: ApiClient, new: APIClient) -> None:
     response = new.post(f"/api/v1/{path}approve/", approval)
     assert response.status_code == 200, response.content
     old.post(f"{path}approve/", approval, status=200)
+
+
+def change_members_beside_on_call(*, old: ApiClient, new: APIClient) -> None:
+    """The previous release deletes the grants that it does not know, until the next sweep."""
+    engineer = factories.person("noor")
+    response = new.post(f"/api/v1/{PROJECT}members/", {"user": "noor", "role": "on-call"})
+    assert response.status_code == 201, response.content
+    assert _get_restorable_grants(engineer) == RESTORED_PERMISSIONS
+
+    old.post(f"{PROJECT}members/", {"user": "tom", "role": "viewer"})
+    assert _get_restorable_grants(engineer) == set()
+    sweep_memberships()
+    assert _get_restorable_grants(engineer) == RESTORED_PERMISSIONS
+    on_call = connect_to_current("noor")
+    for action in ("lock", "unlock"):
+        result = on_call.post(f"/api/v1/{ENVIRONMENT}{action}/", {"reason": "An incident."})
+        assert result.status_code < 300, result.content
+
+    assert old.http.delete(f"members/{response.json()['id']}/").is_success
+    sweep_memberships()
+    assert _get_restorable_grants(engineer) == set()
+
+
+def _get_restorable_grants(user: User) -> set[str]:
+    return RESTORED_PERMISSIONS & {
+        grant.permission.codename
+        for table in (ProjectUserObjectPermission, EnvironmentUserObjectPermission)
+        for grant in table.objects.filter(user=user)
+    }
 
 
 def use_new_features(admin: APIClient) -> None:

@@ -55,7 +55,7 @@ TABLES_WITH_DELETES = {
 REVIEWED: dict[str, str] = {}
 """New rules on old tables, each with the reason why the previous release's writes satisfy it."""
 RESTORED_PERMISSIONS = {"add_quarantine", "handle_incidents"}
-"""No released role has them, and ``restore_narrow_grants`` restores what the previous release deletes."""
+"""No released role has them. The rolling scenario checks that a sweep restores each one's grants."""
 
 
 def find_breaking_changes(old: Snapshot, new: Snapshot) -> list[str]:

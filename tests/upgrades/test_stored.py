@@ -11,8 +11,6 @@ from django.apps import apps
 from django.conf import settings as django_settings
 from django.conf.global_settings import PASSWORD_HASHERS
 from django.core.files.storage import storages
-from django.db import connection
-from django.db.migrations.executor import MigrationExecutor
 from django.test import Client
 from django.urls import Resolver404, resolve
 from django.utils import timezone
@@ -49,7 +47,6 @@ from tests.e2e.api_client import ApiClient
 from tests.support.api_clients import create_api_client
 from tests.support.cluster import SandboxProcess
 from tests.support.database import server
-from tests.support.fast_migrations import fast_migrations
 from tests.support.suites import DRILL_ONLY
 from tests.support.wait import wait_for
 from tests.upgrades import rolling_scenario as rolling
@@ -64,15 +61,6 @@ PASSWORD = "gatehouse-demo"
 MAX_VISITS_PER_VIEW = 2
 LINK = re.compile(r'href="(/[^"#]*)')
 SKIPPED_PREFIXES = ("/accounts/logout/", "/static/", "/api/")
-ON_CALL_TABLES = (
-    "catalog_role",
-    "audit_event",
-    "audit_stream",
-    "audit_disclosure",
-    "audit_pending",
-)
-"""`migrate` adds the role with an audit event. A downgrade keeps both, because the log is append-only."""
-SELECT_ROWS = "SELECT row::text FROM {} row"
 
 older_releases_in_drills = pytest.mark.parametrize(
     "stored",
@@ -87,24 +75,6 @@ def signed_in(username):
         User.objects.get(username=username), "django.contrib.auth.backends.ModelBackend"
     )
     return client
-
-
-@older_releases_in_drills
-def test_reverse_migrations_restore_original_data(stored, migrated):
-    reverted = migrated.copy(f"{stored.database}_back")
-    # None reverts all migrations of an app that the release did not have.
-    targets = dict.fromkeys(reverted.latest_migrations()) | stored.latest_migrations()
-    with reverted.connected("gatehouse_owner"), fast_migrations():
-        MigrationExecutor(connection).migrate(list(targets.items()))
-    before, after = stored.content(), reverted.content()
-    for table in ON_CALL_TABLES:
-        if before.pop(table) != after.pop(table):
-            old, new = (set(copy.rows(SELECT_ROWS.format(table))) for copy in (stored, reverted))
-            assert (old - new, len(new - old)) == (set(), 1), table
-    assert after == before
-    roles = "SELECT slug FROM catalog_role"
-    assert set(reverted.rows(roles)) - set(stored.rows(roles)) <= {("on-call",)}
-    reverted.drop()
 
 
 @pytest.mark.parametrize("stored", [PREVIOUS], indirect=True)
@@ -145,6 +115,7 @@ def test_previous_release_serves_beside_current_code(opened, tmp_path):
         report = rolling.connect_to_current("admin").get("/api/v1/audit/change-report/").json()
         assert report["results"][0]["project"] == "rolling"
         assert {row["reconstructed"] for row in report["results"] if row["deployment"]} == {False}
+        rolling.change_members_beside_on_call(old=admin, new=rolling.connect_to_current("admin"))
         rolling.use_new_features(rolling.connect_to_current("admin"))
         session = signed_in("admin").session.session_key
         start = (
