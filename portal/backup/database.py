@@ -1,5 +1,6 @@
 """Dump the database into a backup, and replace it from one in a single transaction."""
 
+import time
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
@@ -19,6 +20,8 @@ from portal.backup.postgres import PostgresClient
 _FOLDER: Final = "database/"
 _PART_BYTES: Final = 8 * CHUNK_BYTES
 """A tar header contains the member's size, so the dump is stored in parts that fit in memory."""
+_CLOSING_SECONDS: Final = 5
+"""A connection outlives its client while the server rolls back, as it does after a failed restore."""
 
 # A dump grants privileges but never revokes those that the server grants by default. Without the
 # REVOKE, the application role could modify the restored audit tables.
@@ -103,7 +106,18 @@ def require_known_schema(manifest: Manifest) -> None:
 
 def require_stopped() -> None:
     """Raise ``BackupError`` if a Gatehouse process is connected to the database."""
-    roles = execute(
+    deadline = time.monotonic() + _CLOSING_SECONDS
+    while roles := _get_connected_roles():
+        if time.monotonic() > deadline:
+            raise BackupError(
+                f"The database has open connections of {', '.join(roles)}. Stop all Gatehouse "
+                "processes, and close a connection pooler's idle connections."
+            )
+        time.sleep(0.1)
+
+
+def _get_connected_roles() -> list[str]:
+    rows = execute(
         """
         SELECT DISTINCT usename::text FROM pg_stat_activity
         WHERE datname = current_database() AND pid <> pg_backend_pid()
@@ -111,11 +125,7 @@ def require_stopped() -> None:
         ORDER BY 1
         """
     )
-    if roles:
-        raise BackupError(
-            f"The database has open connections of {', '.join(role for (role,) in roles)}. Stop "
-            "all Gatehouse processes, and close a connection pooler's idle connections."
-        )
+    return [role for (role,) in rows]
 
 
 def is_in_use() -> bool:

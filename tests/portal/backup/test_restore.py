@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from io import BytesIO
+from threading import Timer
 
 import psycopg
 import pytest
@@ -19,6 +20,7 @@ from audit.integrity.verification import verify_log
 from devkit.launcher.environment import read_env_file
 from devkit.launcher.layout import ROOT
 from portal.backup.archive import Archive, ArchiveWriter, read_key_file
+from portal.backup.database import require_stopped
 from tests import factories
 from tests.support import database
 from tests.support.object_store import create_bucket, requires_object_store
@@ -146,6 +148,15 @@ def test_installation_in_use_is_replaced_only_on_request(source, make_site, tmp_
     assert kept.read_bytes() == other_checkpoint
     assert site.signing.checkpoint == source.at_backup
     assert_working(site)
+
+
+def test_restore_waits_for_a_connection_that_is_closing(make_site):
+    site = make_site()
+    closing = psycopg.connect(database.server().url("gatehouse_owner", site.name))
+    with site.active():
+        Timer(0.5, closing.close).start()
+        require_stopped()
+    assert closing.closed
 
 
 def test_backup_with_an_older_schema_and_an_unsigned_log_is_migrated(make_site, tmp_path):
