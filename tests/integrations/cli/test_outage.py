@@ -166,6 +166,19 @@ def test_triggered_pipeline_prefers_the_stored_build(create_service, down, repor
     assert len(service.read("staging")) == (3 if report_only else 2)
 
 
+def test_staging_is_redeployed_if_no_job_deploys_production(create_service, down):
+    service = create_service("dist/orders.tar.gz")
+    production = service.project.environments.get(name="production")
+    set_target(production, TargetSpec(executor="manual"), by=factories.admin())
+    output = service.run_pipeline(down, status=3, GATEHOUSE_FAIL_OPEN="1")
+    assert "record-fix staging" in output
+    assert "Cannot reach Gatehouse" in output  # the job that requests production
+
+    good, bad = service.read("builds")
+    assert service.read("staging") == [good, bad, good]
+    assert service.read("production") == [good, bad]
+
+
 def test_image_is_redeployed_by_the_digest_in_the_log(create_service, down):
     service = create_service("image.json")
     assert "guides/rollback.md" in service.run_pipeline(down, status=3, GATEHOUSE_FAIL_OPEN="1")

@@ -40,9 +40,9 @@ def roll_back_everywhere(service: Service, good: str) -> None:
     service.people.call("dan", lock, {"reason": "Investigating errors"})
     command = "gatehouse rollback prod-eu --everywhere --reason 'Checkout still fails' --wait"
     for _ in range(2):  # the second run must not go further back
-        assert "prod-us is not rolled back yet" in service.run(
-            f"{command} --timeout 5 || [ $? = 8 ]"
-        )
+        output = service.run(f"{command} --timeout 5 || [ $? = 8 ]")
+        assert f"requests the rollback of prod-us to {good}." in output, output
+        assert "prod-us is not rolled back yet" in output, output
         service.expect(service.get_latest("prod-eu"), good, "prod-eu")
     service.open_environment("dan", "prod-us")
     service.people.tap("Unlock")
