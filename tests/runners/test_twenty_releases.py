@@ -70,6 +70,14 @@ def approve_only_the_newer(service, older, newer):
     service.find(older, "superseded")
 
 
+def review_rollback(service, version):
+    service.open_request(version, "deployed")
+    service.reader.follow("""
+        Choose `Accepted` in **Outcome**, enter `The right call` in **Review notes**,
+        and select **Submit review**. **Reviewed by**
+    """)
+
+
 def release_a_fix(service, version):
     check(service.push(version))
     service.approve(version, then="scheduled")
@@ -123,7 +131,7 @@ def test_deployed_files_match_the_records(reader):
         token = add_alert_source(service)
         service.release(*versions(1, 2))
         service.roll_back()
-        service.find("1.1.0", "deployed")
+        review_rollback(service, "1.1.0")
         release_a_fix(service, "1.3.0")
         release_with_a_flaky_test(service, "1.4.0")
         release_before_an_older_build(service, *versions(5, 6))
