@@ -157,6 +157,8 @@ class Ledger:
     quarantined: set[Build] = field(default_factory=set)
     rejected: set[Build] = field(default_factory=set)
     rolled_back: set[Build] = field(default_factory=set)
+    registered: list[Build] = field(default_factory=list)
+    """The build of each registered version, oldest first. A relabeled build is listed again."""
     deployed: list[Request] = field(default_factory=list)
     in_progress: int | None = None
     is_pinned: bool = False
@@ -187,6 +189,13 @@ class Ledger:
         reports = {gate: report.problems for gate, report in build.reports.items()}
         read = tuple(reports.get(gate) for gate in sorted(self.gates))
         return (tuple(self.policies), self.target, self.tier, read)
+
+    def get_known_deletions(self, build: Build) -> frozenset[str]:
+        """Approvers also see the plans of the undeployed versions that the change includes."""
+        start = self.registered.index(self.running) + 1 if self.running else 0
+        end = len(self.registered) - self.registered[::-1].index(build)
+        included = self.registered[start:end]
+        return build.deleted_resources.union(*(row.deleted_resources for row in included))
 
     def record_success(self, request: Request) -> None:
         if request.kind == "rollback":

@@ -132,6 +132,21 @@ class Destination:
     def is_good(self, entry: Entry) -> bool:
         return bool(entry.state) and not entry.is_undone and not self.is_quarantined(entry)
 
+    def is_reverted(self, target: Entry) -> bool:
+        """A promotion of older content rolls a state back, unless that promotion is being undone."""
+        position, change = self.history.index(target), self.find_change_to_undo()
+        older = {
+            content
+            for entry in self.history[:position]
+            if entry.state and not entry.is_undone
+            for content in entry.state.items()
+        } - target.state.items()
+        return any(
+            {(item, entry.sent[item]) for item in entry.changed} <= older
+            for entry in self.history[position + 1 :]
+            if entry.is_revert and entry.state and not entry.is_undone and entry is not change
+        )
+
     def find_change_to_undo(self) -> Entry | None:
         changes = (entry for entry in self.history[::-1] if entry.is_change and not entry.is_undone)
         return next(changes, None)
@@ -153,7 +168,8 @@ class Destination:
     def find_state_before_change(self) -> Entry | None:
         last = self.attempts[-1]
         position = self.history.index(self.find_change_to_undo())
-        target = next(filter(self.is_good, self.history[:position][::-1]), None)
+        earlier = filter(self.is_good, self.history[:position][::-1])
+        target = next((entry for entry in earlier if not self.is_reverted(entry)), None)
         later = self.history[self.history.index(target) + 1 if target else 0 :]
         if any(entry.is_revert and entry.is_undone for entry in later):
             raise UnspecifiedRollback("it passes a promotion of older content that was undone")

@@ -71,6 +71,14 @@ def roll_back_promotion_of_older_content(driver):
     driver.deploy_rollback(request, target)
 
 
+def roll_back_past_promotion_of_older_content(driver):
+    driver.deploy(1)
+    driver.quarantine("api", 1)
+    driver.deploy(driver.build(["api"]))
+    assert driver.destination.find_rollback_target() is None
+    driver.roll_back()
+
+
 def roll_back_after_retirement(driver):
     driver.retire("worker")
     driver.deploy(driver.build(["api"]))
@@ -115,6 +123,7 @@ def retire_model_everywhere(driver):
         (PIPELINE, overtake_rollback),
         (CLUSTER, return_to_rolled_back_state),
         (PIPELINE, roll_back_promotion_of_older_content),
+        (CLUSTER, roll_back_past_promotion_of_older_content),
         (CLUSTER, roll_back_after_retirement),
         (PIPELINE, roll_back_commit_of_retired_artifact),
         (PIPELINE, fire_alert_after_rollback_of_failed_release),

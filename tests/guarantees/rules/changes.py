@@ -106,6 +106,7 @@ class ChangeRules(DeploymentRules):
         release = self.act(
             creator, create_release, project, version=label, artifact_versions=[version.pk]
         )
+        self.ledger.registered.append(build)
         self.releases.append(ReleasedBuild(build, version, release, creator))
         return self.releases[-1]
 

@@ -126,7 +126,7 @@ class DeploymentRules(BaseRules):
                 reviewed,
                 ledger.running,
                 method,
-                request.build.deleted_resources,
+                ledger.get_known_deletions(request.build),
             )
             request.approvals.append(approval)
         return result
