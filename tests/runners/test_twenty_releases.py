@@ -74,7 +74,7 @@ def review_rollback(service, version):
     service.open_request(version, "deployed")
     service.reader.follow("""
         Choose `Accepted` in **Outcome**, enter `The right call` in **Review notes**,
-        and select **Submit review**. **Reviewed by**
+        and select **Submit review**. **Accepted. Reviewed by**
     """)
 
 
