@@ -62,6 +62,7 @@ class Approval(Decision):
     reauthentication: str = ""
     deleted_resources: frozenset[str] = frozenset()
     """Those that the approver could know of."""
+    deploying: Build | None = None
 
 
 @dataclass(frozen=True)
@@ -166,6 +167,10 @@ class Ledger:
     @property
     def running(self) -> Build | None:
         return self.deployed[-1].build if self.deployed else None
+
+    @property
+    def deploying(self) -> Build | None:
+        return self.requests[self.in_progress].build if self.in_progress else None
 
     @property
     def policies(self) -> list[Policy]:

@@ -300,9 +300,13 @@ def _select_ordinary_rules(ledger: Ledger, request: Request, policy: Policy) -> 
 
 
 def _is_current(ledger: Ledger, request: Request, approval: Approval) -> bool:
-    """Nothing that was reviewed has changed, and nothing newer was deployed in the meantime."""
+    """Nothing that was reviewed has changed, and nothing newer was deployed in the meantime.
+
+    A rollback's approval outlasts the deployment that was in progress when it was given.
+    """
     running = ledger.running
-    overtaken = running not in {None, approval.running} and running.number > max(
+    expected = approval.deploying if request.kind == "rollback" else None
+    overtaken = running not in {None, approval.running, expected} and running.number > max(
         request.build.number, approval.running.number if approval.running else 0
     )
     return approval.reviewed == ledger.get_reviewed_inputs(request.build) and not overtaken

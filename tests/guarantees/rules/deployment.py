@@ -127,6 +127,7 @@ class DeploymentRules(BaseRules):
                 ledger.running,
                 method,
                 ledger.get_known_deletions(request.build),
+                ledger.deploying,
             )
             request.approvals.append(approval)
         return result

@@ -65,7 +65,10 @@ class TrainRules(ChangeRules):
                 ledger.get_reviewed_inputs(request.build),
                 ledger.get_delegated_roles(user),
             )
-            request.approvals.append(Approval(user, roles, reviewed, ledger.running))
+            deletions = ledger.get_known_deletions(request.build)
+            request.approvals.append(
+                Approval(user, roles, reviewed, ledger.running, deleted_resources=deletions)
+            )
 
     def operate_train(self, operation: str) -> None:
         """Try the operation as a developer, who has no permission over the members, then as an operator."""
