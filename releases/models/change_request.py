@@ -331,6 +331,11 @@ class ChangeRequest(Confirmable):
                 name="what_runs_where",
             ),
             models.Index(
+                fields=["environment", "state_since"],
+                condition=models.Q(kind="rollback"),
+                name="rollbacks_of_environment",
+            ),
+            models.Index(
                 fields=["requested_by", "-number"],
                 condition=models.Q(state__in=[*UNSUCCESSFUL_STATES, ChangeRequestState.BLOCKED]),
                 name="stuck_requests_of_a_person",
