@@ -18,6 +18,7 @@ def load_shared_data(machine: Machine, size: int, projects: int, saved: Path) ->
     load_dataset(machine, size, projects)
     with run_fast_database(machine):
         machine.postgres.drop(SMALL_DATABASE)
+        machine.manage("migrate", "--verbosity", "0")  # records the history
         machine.manage("rebuild_derived_tables")
         with machine.postgres.superuser(DATABASE) as superuser:
             superuser.execute("VACUUM ANALYZE")
