@@ -196,11 +196,11 @@ class Ledger:
         return (tuple(self.policies), self.target, self.tier, read)
 
     def get_known_deletions(self, build: Build) -> frozenset[str]:
-        """Approvers also see the plans of the undeployed versions that the change includes."""
+        """Approvers see the newest plan among the undeployed versions that the change includes."""
         start = self.registered.index(self.running) + 1 if self.running else 0
         end = len(self.registered) - self.registered[::-1].index(build)
-        included = self.registered[start:end]
-        return build.deleted_resources.union(*(row.deleted_resources for row in included))
+        plans = (row.deleted_resources for row in [build, *reversed(self.registered[start:end])])
+        return next(filter(None, plans), frozenset())
 
     def record_success(self, request: Request) -> None:
         if request.kind == "rollback":
