@@ -53,6 +53,9 @@ def read_current(
     if not behind or _is_read_only():
         return rows
     _record(behind)
+    # A plan that was cached for an empty history takes quadratic time on a long one.
+    with connection.cursor() as cursor:
+        cursor.execute("DISCARD PLANS")
     return load()
 
 
@@ -61,6 +64,12 @@ def catch_up_all() -> int:
     behind = list(Environment.objects.filter(IS_BEHIND).values_list("pk", flat=True))
     _record(behind)
     return len(behind)
+
+
+def analyze_history() -> None:
+    """Update the statistics, which makes every connection plan again. Needs the schema's owner."""
+    with connection.cursor() as cursor:
+        cursor.execute("ANALYZE releases_environmentstate, releases_stateitem")
 
 
 def _record(environment_ids: Iterable[int]) -> None:

@@ -3,6 +3,7 @@
 from contextlib import ExitStack
 
 import pytest
+from django.db import connection
 
 from catalog.models import Environment, User, get_system_user
 from deployments.live_state.deployed_versions import get_deployed_state
@@ -32,6 +33,13 @@ def test_migration_records_every_deployment(upgraded):
     deployments = Deployment.objects.order_by("pk").values_list("pk", "finished_at")
     assert list(states.values_list("deployment_id", "finished_at")) == list(deployments) != []
     assert catch_up_all() == 0
+
+
+@pytest.mark.parametrize("stored", ["6e406d10"], indirect=True)
+def test_migration_updates_the_statistics_of_the_history(upgraded):
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT reltuples FROM pg_class WHERE relname = 'releases_environmentstate'")
+        assert cursor.fetchone()[0] == EnvironmentState.objects.count() > 0
 
 
 @pytest.mark.parametrize("stored", ["6e406d10"], indirect=True)

@@ -8,7 +8,7 @@ from django.template.defaultfilters import pluralize
 
 from catalog.actions.create_role import add_missing_built_in_roles
 from portal.initial_schema import load_initial_schema
-from releases.state_history.catch_up import catch_up_all
+from releases.state_history.catch_up import analyze_history, catch_up_all
 
 _PARTIAL_RUN_OPTIONS: Final = ("app_label", "plan", "check_unapplied", "fake", "prune")
 
@@ -23,6 +23,12 @@ class Command(migrate.Command):
         super().handle(*args, **options)
         if is_complete and options["database"] == DEFAULT_DB_ALIAS:
             add_missing_built_in_roles()
-            count = catch_up_all()
-            if count and options["verbosity"]:
-                self.stdout.write(f"Recorded the history of {count} environment{pluralize(count)}.")
+            self._record_history(options["verbosity"])
+
+    def _record_history(self, verbosity: int) -> None:
+        count = catch_up_all()
+        if not count:
+            return
+        analyze_history()
+        if verbosity:
+            self.stdout.write(f"Recorded the history of {count} environment{pluralize(count)}.")
