@@ -18,6 +18,7 @@ from releases.models import Evidence, ReleaseItem
 from releases.validation.status import ValidationStatus
 
 SCAN_KIND: Final = "vulnerabilities"
+SCANNER_KINDS: Final = (SCAN_KIND, "sarif")
 
 Vulnerabilities = AbstractSet[tuple[str, str]]
 """Each one's ID and package."""

@@ -3,7 +3,7 @@
 A change with any reason against them follows the ordinary approval rules instead.
 """
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from catalog.models import ArtifactVersion
 from releases.contents.claims import get_new_versions
@@ -15,20 +15,21 @@ from releases.policy.baselines.effective import EffectivePolicy
 from releases.reasons import ApprovalNeed, Reason
 from releases.rules.failed_reports import Replacement, find_failed_reports
 from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.gates.running_vulnerabilities import is_vulnerability_scan
 from releases.states import ChangeRequestState, GateVerdict
 
 
 def find_content_reasons(
-    context: ChangeContext, gates: Sequence[GateFinding], *, accepted_kinds: Collection[str] = ()
+    context: ChangeContext, gates: Sequence[GateFinding], *, accepts_scans: bool = False
 ) -> Iterator[Reason]:
     """Yield why the content does not qualify for an approval-free path, even without a new risk.
 
     Args:
-        accepted_kinds: the kinds of report whose failure the requester may accept.
+        accepts_scans: whether the requester may accept a failed vulnerability scan.
     """
     request, is_protected = context.change_request, context.environment.protected
     if is_protected:
-        yield from _find_unread_failures(context, gates, accepted_kinds)
+        yield from _find_unread_failures(context, gates, accepts_scans=accepts_scans)
         yield from _find_unseen_claims(context, () if context.restored else gates)
     if context.restored is None and not request.is_report_only:
         numbers = {row.number for row in find_repeated_report_only(context.steps)}
@@ -63,7 +64,7 @@ def has_approval_free_path(effective: EffectivePolicy, kind: str) -> bool:
 
 
 def _find_unread_failures(
-    context: ChangeContext, gates: Sequence[GateFinding], accepted_kinds: Collection[str]
+    context: ChangeContext, gates: Sequence[GateFinding], *, accepts_scans: bool
 ) -> Iterator[Reason]:
     """A rollback keeps its path if the report had failed already when its content was deployed."""
     since = context.restored.deployed_at if context.restored else None
@@ -76,7 +77,7 @@ def _find_unread_failures(
             unless=strict if failure.report.kind == "junit" else set(GateVerdict)
         )
         and failure.replacement != Replacement.INCOMPLETE  # a risk, but not part of the statement
-        and failure.report.kind not in accepted_kinds
+        and not (accepts_scans and is_vulnerability_scan(failure.report))
         and (since is None or failure.report.added_at > since)
     }
     return (ApprovalNeed.UNRESOLVED_FAILURE("{report}.", report=title) for title in sorted(titles))

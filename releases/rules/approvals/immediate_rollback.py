@@ -4,7 +4,6 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from releases.context.change import ChangeContext
-from releases.context.gate_inputs import SCAN_KIND
 from releases.gates.limits import EXPLOITED
 from releases.models import ChangeKind
 from releases.policy.document.combine import get_layer_name
@@ -72,7 +71,7 @@ def _check_effects(
     context: ChangeContext, gates: GateCheck, risks: ChangeRisks, layers: Collection[str]
 ) -> Iterator[Reason]:
     """Yield what the requester cannot accept alone."""
-    yield from find_content_reasons(context, gates.findings, accepted_kinds={SCAN_KIND})
+    yield from find_content_reasons(context, gates.findings, accepts_scans=True)
     for risk in risks.introduced:
         if needs_approver(risk, ChangeKind.ROLLBACK) or risk.code in _REJECTIONS:
             yield risk

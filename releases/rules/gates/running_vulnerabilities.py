@@ -7,11 +7,13 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from releases.context.change import ChangeContext
-from releases.context.gate_inputs import SCAN_KIND, Vulnerabilities
+from releases.context.gate_inputs import SCAN_KIND, SCANNER_KINDS, Vulnerabilities
 from releases.gates import GateOutcome, GateReport
 from releases.gates.vex import remove_findings
+from releases.models import Evidence
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict
+from report_formats.inventory import VULNERABILITY_ID
 from report_formats.kind import as_list, as_mapping
 from report_formats.port import Facts
 
@@ -33,11 +35,24 @@ def find_requested_vulnerabilities(
     context: ChangeContext, gates: Sequence[GateFinding]
 ) -> Mapping[int, Vulnerabilities]:
     """Return artifact ID → every vulnerability of a package in the scans that these gates read."""
-    found = set[tuple[str, str]]()
-    for scan in {row for gate in gates for row in gate.reports.rows if row.kind == SCAN_KIND}:
-        findings = map(as_mapping, as_list(scan.facts.get("findings")))
-        found.update(_identify(row) for row in findings if row.get("package"))
+    reports = {row for gate in gates for row in gate.reports.rows}
+    found = {_identify(row) for report in reports for row in _list_vulnerabilities(report)}
     return {version.artifact_id: found for version in context.versions}
+
+
+def is_vulnerability_scan(report: Evidence) -> bool:
+    """A SARIF report is one if it lists a vulnerability."""
+    return report.kind == SCAN_KIND or bool(_list_vulnerabilities(report))
+
+
+def _list_vulnerabilities(report: Evidence) -> list[Facts]:
+    """SARIF has no packages, so only the ID tells a vulnerability from a secret or a linter's rule."""
+    if report.kind not in SCANNER_KINDS:
+        return []
+    findings = map(as_mapping, as_list(report.facts.get("findings")))
+    if report.kind == SCAN_KIND:
+        return [row for row in findings if row.get("package")]
+    return [row for row in findings if VULNERABILITY_ID.search(str(row.get("id")))]
 
 
 def ignore_vulnerabilities(report: GateReport, running: Vulnerabilities) -> GateReport:

@@ -13,7 +13,7 @@ from releases.approvals.duties.manual_evidence import (
     exclude_self_uploaded_vex,
 )
 from releases.context.gate_inputs import (
-    SCAN_KIND,
+    SCANNER_KINDS,
     TIME_BEFORE_ANY_EXPIRY,
     GateInputs,
     reads_card,
@@ -226,7 +226,7 @@ def _evaluate_on_item(
         ends += [row.valid_until for row in vex_reports.rows]
         inputs += vex_reports.digests
     ignored = gate_inputs.ignored_vulnerabilities.get(item.artifact_version.artifact_id)
-    if ignored and gate.evidence == SCAN_KIND:
+    if ignored and gate.evidence in SCANNER_KINDS:
         gate_reports = [ignore_vulnerabilities(report, ignored) for report in gate_reports]
     evaluate = partial(
         evaluate_on_reports,

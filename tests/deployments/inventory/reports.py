@@ -35,6 +35,13 @@ def trivy(*ids, purl=LOG4J, severity="CRITICAL"):
     return {"SchemaVersion": 2, "ArtifactName": "app", "Results": [result]}
 
 
+def sarif(*ids):
+    rules = [{"id": name, "properties": {"security-severity": "9.8"}} for name in ids]
+    results = [{"ruleId": name, "message": {"text": "A finding."}} for name in ids]
+    run = {"tool": {"driver": {"name": "Scanner", "rules": rules}}, "results": results}
+    return {"version": "2.1.0", "runs": [run]}
+
+
 def grype(identifier, *aliases, key="matches"):
     match = {
         "vulnerability": {"id": identifier, "severity": "Critical"},

@@ -15,7 +15,7 @@ from releases.policy.document import Policy
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
 from releases.protection.policy_strictness import is_at_least_as_strict
-from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
+from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sarif, sbom, trivy
 from tests.releases.incidents.team import SMALL_TEAM, WITH_APPROVER, get_codes
 from tests.releases.risks.acceptance.team import MALWARE
 
@@ -146,18 +146,27 @@ def test_requester_cannot_accept_malware_or_exploits(team, mirror, package, expl
     team.ship(rollback)
 
 
+@pytest.mark.parametrize("scan", [trivy, sarif])
 @pytest.mark.parametrize("name", [LOG4SHELL, "MAL-2026-7"])
-def test_scan_without_an_sbom_shows_malware_and_exploits(team, mirror, name):
+def test_scan_without_an_sbom_shows_malware_and_exploits(team, mirror, name, scan):
     team.publish_advisories(mirror, LOG4SHELL)
     team.ship(team.submit())
-    team.report(trivy(name), team.running)
+    team.report(scan(name), team.running)
     assert team.restore().state == "awaiting_approval"
 
 
-def test_requester_accepts_what_a_later_scan_found(team):
+@pytest.mark.parametrize(
+    ("report", "state"),
+    [
+        (trivy(LOG4SHELL), "queued"),
+        (sarif(LOG4SHELL), "queued"),
+        (sarif("sql-injection"), "awaiting_approval"),
+    ],
+)
+def test_requester_accepts_only_a_later_vulnerability_scan(team, report, state):
     team.ship(team.submit())
-    team.report(trivy(LOG4SHELL), team.running)
-    assert team.restore().state == "queued"
+    team.report(report, team.running)
+    assert team.restore().state == state
 
 
 def test_baseline_keeps_its_approver(team):

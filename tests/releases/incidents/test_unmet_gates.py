@@ -7,7 +7,7 @@ from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import waive_gate
 from releases.history.rollback_links import get_rollback_url
 from releases.models import ChangeRequest, Waiver
-from tests.deployments.inventory.reports import LOG4SHELL, trivy
+from tests.deployments.inventory.reports import LOG4SHELL, sarif, trivy
 from tests.deployments.stop.support import stop
 from tests.guarantees.one_person.case import tomorrow
 from tests.guarantees.rules.changes import build_junit
@@ -69,6 +69,22 @@ def test_it_needs_an_approver_unless_the_rollback_is_immediate(make_scanned, cau
     assert rollback.state == state
     assert team.ben.pk not in rollback.waiting_for
     assert team.get_risk(team.ship(rollback), "unmet_gate")["reviewers"]
+
+
+@pytest.mark.parametrize(
+    ("findings", "changes", "state"),
+    [
+        ([LOG4SHELL], {}, "queued"),
+        ([f"{LOG4SHELL}-log4j-core"], {"rollback": WITH_APPROVER}, "awaiting_approval"),
+        ([LOG4SHELL, "sql-injection"], {}, "blocked"),
+    ],
+)
+def test_gate_on_sarif_exempts_only_vulnerabilities(make_team, findings, changes, state):
+    gates = [*SMALL_TEAM["gates"], gate("sarif", "evidence.critical == 0")]
+    team = make_team(gates=gates, deployed=[sarif()], **changes)
+    team.ship(team.submit(sarif()))
+    team.report(sarif(*findings), team.running)
+    assert team.restore().state == state
 
 
 @pytest.mark.parametrize("cause", [new_vulnerability, expired_waiver])
