@@ -39,10 +39,19 @@ class ManualFixReviewsSection(InboxSection):
                 title=str(fix),
                 when=fix.recorded_at,
                 reason=f"{fix.environment.project.name} {fix.environment.name}: {fix.reason}",
-                ask=f"Review it by {moment(fix.review_due_at)}.",
+                ask=_describe_deadline(fix),
             )
             for fix in fixes.select_related("artifact", "environment__project")
         ]
+
+
+def _describe_deadline(fix: ManualFix) -> str:
+    due = moment(fix.review_due_at)
+    return (
+        f"The review is overdue. It was due {due}."
+        if fix.is_review_overdue
+        else f"Review it by {due}."
+    )
 
 
 SECTION: Final = ManualFixReviewsSection()

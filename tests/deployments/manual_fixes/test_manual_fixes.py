@@ -107,6 +107,7 @@ def test_another_person_reviews_the_fix_once(team, client):
     assert run_check("manual-fixes-reviewed").exceptions == 0
     ManualFix.objects.update(review_due_at=timezone.now())
     assert run_check("manual-fixes-reviewed").exceptions == 1
+    assert "The review is overdue." in client.get("/").text
     assert "you recorded it" in post(team.tom, path, **REVIEW).json()["detail"]
     assert post(team.vera, path, **REVIEW).status_code == 403
 
