@@ -40,3 +40,13 @@ def handle_record_fix(client: ApiClient, args: argparse.Namespace) -> int:
 
 def describe_manual_fixes(environment: dict[str, Any]) -> list[str]:
     return [f"Manual fix: {fix['description']}" for fix in environment.get("manual_fixes", ())]
+
+
+def warn_about_manual_fixes(client: ApiClient, name: str) -> None:
+    """A recorded fix does not change which state a rollback restores by default."""
+    environment = client.get(f"{client.project_path}environments/{name}/")
+    for line in describe_manual_fixes(environment):
+        client.console.warn(
+            f"{line} This rollback also undoes the deployment before it. To undo only the fix, use "
+            f"--to CR-{environment['change_request']}."
+        )

@@ -26,6 +26,7 @@ from integrations.cli.src.errors import (
     EXIT_USAGE,
     CommandError,
 )
+from integrations.cli.src.manual_fixes import warn_about_manual_fixes
 from integrations.cli.src.releases import (
     get_release,
 )
@@ -85,6 +86,8 @@ def handle_rollback(client: ApiClient, args: argparse.Namespace) -> int:
         if created["kind"] != "rollback":
             raise
     print_rollback(client, created, args)
+    if not args.to:
+        warn_about_manual_fixes(client, args.environment)
     return track_rollbacks(client, created, args)
 
 

@@ -3,6 +3,7 @@
 import pytest
 
 from deployments.actions.set_target import TargetSpec, set_target
+from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
 from tests import factories
 from tests.integrations.cli.project import Project, get_state
 from tests.integrations.cli.test_client import checkout, git, run
@@ -93,6 +94,17 @@ def test_rollback_of_a_commit_that_changed_only_settings(pipeline):
 
     assert pipeline.read_server() == ["second", "workers=2"]
     assert (get_state(good), get_state(bad)) == ("deployed", "rolled_back")
+
+
+def test_rollback_says_how_to_undo_only_a_manual_fix(pipeline):
+    last = pipeline.ship("1.1", source="second", settings="workers=2")
+    record_manual_fix(last.environment, reason="Edited a file.", by=factories.admin())
+
+    result = pipeline.project.run("rollback", "production", "--reason", "Errors.")
+    assert f"To undo only the fix, use --to {last.label}." in result.stderr
+
+    pipeline.roll_back("--to", last.label)
+    assert pipeline.read_server() == ["second", "workers=2"]
 
 
 def test_rollback_to_a_chosen_version_and_back(pipeline):
