@@ -178,12 +178,14 @@ def test_upgrade_that_someone_else_abandoned_is_unlocked(shop, kubectl, read, gr
             process.kill()
     request = shop.approve(shop.submit(greeting="new"))
     assert "revision 2 is pending-upgrade" in request.dry_run["sentence"]
-    assert run_deployment(request.number, worker="one")
+    resume_at = run_deployment(request.number, worker="one")
+    assert resume_at
     assert shop.statuses() == ["deployed", "pending-upgrade"]
 
     long_ago = int((timezone.now() - timedelta(minutes=11)).timestamp())
     label = ["sh.helm.release.v1.shop.v2", f"modifiedAt={long_ago}", "--overwrite"]
     kubectl("label", "-n", shop.namespace, "secret", *label)
+    wait_for(lambda: timezone.now() >= resume_at)
     deployment = run(request)
 
     assert deployment.state == "succeeded", deployment.reason
