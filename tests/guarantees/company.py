@@ -63,13 +63,16 @@ POLICIES = {
             ON_CALL,
             ON_CALL,
             allows_standard_patches=True,
-            rules_for_new_images=(("risk", 1),),
+            rules_for_new_builds=(("risk", 1),),
             rules_for_waived_scans=ON_CALL,
         ),
         Policy("no-approvers", frozenset(), ()),
     ]
 }
 BASELINE = Policy("company", frozenset({"scan"}), (("risk", 1),), rollback_rules=ON_CALL)
+
+ARTIFACT_KINDS = ["image", "model", "package"]
+"""The kind of the artifact depends on the state machine's target."""
 
 GATES = {
     "tests": {"evidence": "junit", "expression": "evidence.failed == 0 && evidence.errors == 0"},
@@ -137,7 +140,7 @@ def _publish(policy: Policy):
         "gates": [{"name": name, **GATES[name]} for name in sorted(policy.gates)],
         "approvals": [
             *_build_rules(policy.rules),
-            *_build_rules(policy.rules_for_new_images, when={"kinds": ["image"]}),
+            *_build_rules(policy.rules_for_new_builds, when={"kinds": ARTIFACT_KINDS}),
             *_build_rules(policy.rules_for_waived_scans, when={"gates": ["scan"]}),
         ],
         "separation_of_duties": {"unknown_authors": "allow"},

@@ -19,7 +19,7 @@ class Policy:
     rollback_rules: Rules | None = None
     allows_standard_patches: bool = False
     requires_passkey: bool = False
-    rules_for_new_images: Rules = ()
+    rules_for_new_builds: Rules = ()
     rules_for_waived_scans: Rules = ()
     has_immediate_rollback: bool = False
     """For the role On call. It also lets emergency changes skip prerequisites."""

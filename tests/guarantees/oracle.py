@@ -138,7 +138,7 @@ def may_change_period(ledger: Ledger, user: str, period: Period) -> bool:
 def is_weaker(new: Policy, old: Policy) -> bool:
     fewer_approvers = any(dict(new.rules).get(role, 0) < count for role, count in old.rules)
     drops_passkey = old.requires_passkey and not new.requires_passkey
-    drops_conditions = bool(old.rules_for_new_images) and not new.rules_for_new_images
+    drops_conditions = bool(old.rules_for_new_builds) and not new.rules_for_new_builds
     if new.has_immediate_rollback and not old.has_immediate_rollback:
         return True
     return fewer_approvers or drops_conditions or drops_passkey or not old.gates <= new.gates
@@ -294,7 +294,7 @@ def _select_ordinary_rules(ledger: Ledger, request: Request, policy: Policy) -> 
     scan = request.build.reports.get("scan")
     return (
         *rules,
-        *policy.rules_for_new_images,
+        *policy.rules_for_new_builds,
         *(() if scan and not scan.problems else policy.rules_for_waived_scans),
     )
 
