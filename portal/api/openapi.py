@@ -66,10 +66,10 @@ ERROR_RESPONSES: Final[dict[HTTPStatus, str]] = {
     HTTPStatus.UNAUTHORIZED: "The token is missing or invalid.",
     HTTPStatus.FORBIDDEN: "You lack permission for this action, or the token lacks the required scope.",
     HTTPStatus.NOT_FOUND: "The resource does not exist, or you do not have access to it.",
+    HTTPStatus.CONFLICT: "The request conflicts with the current state of the resource.",
     HTTPStatus.TOO_MANY_REQUESTS: "Too many requests. Retry after the number of seconds in `Retry-After`.",
 }
 WRITE_ERROR_RESPONSES: Final[dict[HTTPStatus, str]] = {
-    HTTPStatus.CONFLICT: "The request conflicts with the current state of the resource.",
     HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The request body is too large.",
     HTTPStatus.UNSUPPORTED_MEDIA_TYPE: "The endpoint does not support the content type of the request.",
 }
