@@ -24,6 +24,7 @@ from releases.context.fact import FactGroup, fact
 from releases.context.loaders.author_gaps import find_author_gaps
 from releases.models import Evidence
 from releases.policy.document import ApprovalRule
+from releases.policy.document.conditions import RuleCondition
 
 if TYPE_CHECKING:
     from releases.context.change import ChangeContext
@@ -126,6 +127,17 @@ class PeopleFacts(FactGroup):
             is_disputed=change.past.is_return_by_ci,
         )
         return match_authors([*history.credits, *change.values_history.credits])
+
+    def get_authors_matching(self, condition: RuleCondition) -> frozenset[int] | None:
+        """Return the users who wrote or trained what a rule's condition matches; None if unknown."""
+        change = self._change
+        parts = change.differences.parts
+        matched = [part for part in parts if condition.matches_item(part.kind, part.names)]
+        if condition.paths or condition.gates or not all(part.names for part in matched):
+            return None
+        names = {part.names[0] for part in matched}
+        steps = [step for step in change.steps if step.to.artifact.name in names]
+        return frozenset(self.get_authors_of(steps).known) if steps else None
 
     @fact
     def legacy_approvers(self) -> set[int] | None:
