@@ -40,6 +40,7 @@ def erase(person: User) -> ErasureResult:
     """
     author_names = get_author_names(person)
     erased = _erase_authorship(person, author_names)
+    _erase_job_starter(person, author_names)
     tokens = ApiToken.objects.filter(user=person)
     tokens.filter(revoked_at=None).update(revoked_at=timezone.now())
     publish_on_commit(get_account_channel(person.pk))
@@ -73,12 +74,15 @@ def pseudonymize_commits(
     """Return the commits with the person's pseudonym in place of any of the names."""
     return [
         row
-        | {field: _pseudonymize(row[field], person, names) for field in row.keys() & PEOPLE_FIELDS}
+        | {
+            field: pseudonymize_authors(row[field], person, names)
+            for field in row.keys() & PEOPLE_FIELDS
+        }
         for row in commits
     ]
 
 
-def _pseudonymize(
+def pseudonymize_authors(
     authors: list[dict[str, str]], person: User, names: set[str]
 ) -> list[dict[str, str]]:
     return [{"login": person.pseudonym} if names & _extract_names(row) else row for row in authors]
@@ -88,7 +92,9 @@ def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
     erased = ErasureResult({"authorships": 0})
     for version in _find_candidate_versions(author_names):
         # A version's authors include those of its commits.
-        if (authors := _pseudonymize(version.authors, person, author_names)) != version.authors:
+        if (
+            authors := pseudonymize_authors(version.authors, person, author_names)
+        ) != version.authors:
             for row in CommitList.objects.filter(version=version):
                 row.commits = pseudonymize_commits(row.commits, person, author_names)
                 row.save(update_fields=["commits"])
@@ -98,6 +104,12 @@ def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
             for event in (CatalogEvent.ARTIFACT_VERSION_REGISTERED, CatalogEvent.AUTHORS_ADDED):
                 erased.taken += delete_field_values(version.audit_stream, str(event), "authors")
     return erased
+
+
+def _erase_job_starter(person: User, names: set[str]) -> None:
+    for name in names:
+        is_starter = Q(job_starter__login__iexact=name) | Q(job_starter__email__iexact=name)
+        ApiToken.objects.filter(is_starter).update(job_starter={"login": person.pseudonym})
 
 
 def _extract_names(author: Mapping[str, str]) -> set[str]:

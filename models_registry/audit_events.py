@@ -39,6 +39,7 @@ class ModelEvent(EventName):
         "models_registry.version_completed",
         "Import of {object} completed with digest {digest}. {basis}",
     )
+    VERSION_VOUCHED = "models_registry.version_vouched", "{actor} vouched for {object}."
     VERSION_CHANGED = "models_registry.version_changed", "{object} changed in the registry: {what}."
     METRIC_REFRESH_REQUESTED = (
         "models_registry.metric_refresh_requested",

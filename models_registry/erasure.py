@@ -8,13 +8,13 @@ from django.db.models.functions import Cast, Lower
 from audit.privacy.deletion import delete_field_values
 from audit.privacy.erasers import ErasureResult
 from audit.reading.descriptions import ERASED_PLACEHOLDER
-from catalog.erasure import get_author_names
+from catalog.erasure import get_author_names, pseudonymize_authors
 from catalog.models import User
 from models_registry.audit_events import ModelEvent
-from models_registry.models import Finding, ModelVersion, RetrainingRequest
+from models_registry.models import Finding, ModelVersion, RetrainingRequest, Voucher
 from models_registry.models.registry_kind import get_registry_kinds
 
-_ROLES = ("trained_by", "registered_by")
+_ROLES = ("trained_by", "run_started_by", "registered_by")
 
 
 def erase(person: User) -> ErasureResult:
@@ -29,6 +29,7 @@ def erase(person: User) -> ErasureResult:
         {"comments": comments, "models": 0, "reasons": _erase_retraining_reasons(person)}
     )
     names = get_author_names(person)
+    _erase_in_vouchers(person, names)
     # Outside MLflow, a username is linked as "KIND:NAME".
     by_kind = {
         kind: {name.removeprefix(f"{kind}:") for name in names} for kind in get_registry_kinds()
@@ -45,6 +46,14 @@ def erase(person: User) -> ErasureResult:
     return erased
 
 
+def _erase_in_vouchers(person: User, names: set[str]) -> None:
+    vouchers = Voucher.objects.alias(text=Lower(Cast("authors", TextField())))
+    for name in sorted(names):
+        for voucher in vouchers.filter(text__contains=name):
+            voucher.authors = pseudonymize_authors(voucher.authors, person, names)
+            voucher.save(update_fields=["authors"])
+
+
 def _erase_retraining_reasons(person: User) -> int:
     requests = RetrainingRequest.objects.filter(requested_by=person)
     requests.exclude(override="").update(override=ERASED_PLACEHOLDER)
@@ -54,10 +63,11 @@ def _erase_retraining_reasons(person: User) -> int:
 def _find_candidate_versions(names: set[str]) -> list[ModelVersion]:
     rows = ModelVersion.objects.select_related("model__registry").annotate(
         trainer=Lower("trained_by"),
+        starter=Lower("run_started_by"),
         registrar=Lower("registered_by"),
         tagged=Lower(Cast("run_tags", TextField())),
     )
-    condition = Q(trainer__in=names) | Q(registrar__in=names)
+    condition = Q(trainer__in=names) | Q(starter__in=names) | Q(registrar__in=names)
     for name in names:
         condition |= Q(tagged__contains=name)
     return list(rows.filter(condition).order_by("pk")) if names else []

@@ -17,6 +17,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(
         "model-versions/<int:pk>/refresh/", models.RefreshMetrics.as_view(), name="refresh-metrics"
     ),
+    path("model-versions/<int:pk>/vouch/", models.VouchForVersion.as_view(), name="vouch"),
     path(
         "model-findings/<int:pk>/settle/",
         models.ResolveFindingPage.as_view(),

@@ -26,7 +26,7 @@ MAX_TOKEN_LIFETIME = timedelta(days=366)
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
 @transaction.atomic(durable=True)
-def issue_token(
+def issue_token(  # noqa: PLR0913 -- the job's details are optional
     account: User,
     *,
     name: str,
@@ -35,6 +35,7 @@ def issue_token(
     within: Collection[str] | None = None,
     trust: Confirmable | None = None,
     job_source: tuple[str, str] = ("", ""),
+    job_starter: dict[str, str] | None = None,
     by: User,
 ) -> tuple[ApiToken, str]:
     """Create a token and return its row and its plaintext value, which cannot be retrieved again.
@@ -48,6 +49,7 @@ def issue_token(
             token cannot exceed them.
         trust: the OIDC trust that the token is exchanged for. The token is confirmed if the trust is.
         job_source: the repository and commit in the job's identity token.
+        job_starter: who started the job, according to the same token.
         by: the issuer.
 
     Raises:
@@ -70,6 +72,7 @@ def issue_token(
         scopes=requested,
         expires_at=expires_at,
         created_by=by,
+        job_starter=job_starter,
     )
     token.job_repository, token.job_commit = job_source
     check_fields(token, "name")

@@ -93,6 +93,7 @@ def _find_usable_token(digest: str, now: datetime) -> ApiToken | None:
     token.user = User.from_db(DEFAULT_DB_ALIAS, user_columns, row[len(token_columns) :])
     token.user.confirmation_ids = [*token.confirmation_ids, *(unconfirmed_roles or ())]
     token.user.job_source = (token.job_repository, token.job_commit)
+    token.user.job_starter = token.job_starter
     return token
 
 

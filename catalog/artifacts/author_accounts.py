@@ -7,7 +7,7 @@ from django.conf import settings
 from django.db.models import QuerySet
 from django.db.models.functions import Lower
 
-from catalog.artifacts.authors import MLFLOW, normalize_author, parse_noreply_login
+from catalog.artifacts.authors import MLFLOW, is_vouched_name, normalize_author, parse_noreply_login
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import Identity, IdentityClaim, IdentityKind, User
 from common.db.compiled_query import compiled_query
@@ -50,6 +50,8 @@ def is_dependency_bot(author: object) -> bool:
 
 def needs_account(author: object) -> bool:
     """Return whether the author counts as unknown without an account."""
+    if is_vouched_name(author):
+        return False
     return not (is_merge_committer(author) or is_dependency_bot(author) or is_coding_agent(author))
 
 

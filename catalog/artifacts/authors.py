@@ -13,6 +13,8 @@ MLFLOW: Final = "mlflow"
 """Key for an author's username in a model registry. Only the registry sync sets it."""
 BEFORE_STARTING_COMMIT_KEY: Final = "before_start"
 """Marks an author whose commits all precede the repository's starting commit."""
+VOUCHED_KEY: Final = "vouched"
+"""Marks a name from a model registry once someone has vouched for the version. It needs no account."""
 _MAX_FIELD_LENGTH: Final = 254
 
 # Git's author format: Dana Doe <dana@example.com>.
@@ -51,6 +53,10 @@ def parse_noreply_login(email: str) -> str:
 def has_own_name(author: Mapping[str, str]) -> bool:
     """Return whether the author has the name in Gatehouse's commits. Anyone can use it."""
     return author.get("name") == "Gatehouse"
+
+
+def is_vouched_name(author: object) -> bool:
+    return isinstance(author, Mapping) and VOUCHED_KEY in author
 
 
 def validate_authors(value: Any) -> tuple[list[dict[str, str]], FieldErrors]:

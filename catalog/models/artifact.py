@@ -145,8 +145,17 @@ class ArtifactVersion(Confirmable):
     )
     """IDs of the users who added authors later.
 
-    They vouch for the list, so they cannot approve this version.
+    They answer for the list, so they cannot approve this version.
     """
+    vouched_by = ArrayField(
+        models.BigIntegerField(),
+        default=list,
+        db_default=Value([], ArrayField(models.BigIntegerField())),
+        blank=True,
+    )
+    """IDs of the people who stated that they produced this version from a model registry."""
+    vouched_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
+    """The commit of a confirmed job that stated the same. ``authors`` includes the job's people."""
     build_url = URLField(max_length=500, blank=True)
     registered_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     registered_at = models.DateTimeField(auto_now_add=True)
@@ -181,6 +190,10 @@ class ArtifactVersion(Confirmable):
     def reference(self) -> str:
         """The name for text that is signed or compared. A rename in a registry does not change it."""
         return f"{self.artifact.name} {self.version}"
+
+    @property
+    def is_vouched_for(self) -> bool:
+        return bool(self.vouched_by or self.vouched_commit)
 
     @property
     def digests(self) -> frozenset[str]:

@@ -95,6 +95,8 @@ class ApiToken(Confirmable):
     job_repository = models.TextField(blank=True, default="", db_default="")
     job_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
     """The repository and commit in the identity token that it was exchanged for, if any."""
+    job_starter = models.JSONField(null=True, blank=True)
+    """Who started the job according to that token, as ``{"login"?: …, "email"?: …}``."""
 
     objects = ApiTokenQuerySet.as_manager()
 

@@ -60,6 +60,8 @@ class User(AbstractUser):
     """Set by token authentication: the confirmations that the token and the account's roles lack."""
     job_source: tuple[str, str] = ("", "")
     """Set by token authentication: the repository and commit that a CI job runs for."""
+    job_starter: dict[str, str] | None = None
+    """Set by token authentication: who started that job, in the format of an author."""
     global_codenames: set[str] | None = None
     """Cached by ``has_global_permission``."""
 

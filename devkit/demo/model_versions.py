@@ -19,6 +19,7 @@ from models_registry.actions.create_registry import RegistrySpec, create_registr
 from models_registry.actions.import_models import import_registered_models
 from models_registry.actions.import_versions import import_versions
 from models_registry.actions.lease import claim_sync_lease, release_sync_lease
+from models_registry.actions.vouch import vouch_for_version
 from models_registry.clients.base import RemoteModel, RemoteRun, RemoteVersion
 from models_registry.clients.naming import RETRAINING_TAG
 from models_registry.models import ModelVersion, Registry, RetrainingRequest
@@ -173,6 +174,8 @@ def import_model_version(
     ).artifact_version
     if artifact_version is None:
         raise RuntimeError("Cannot load the demo: the imported model version has no digest.")
+    vouch_for_version(model_version, by=author)
+    artifact_version.refresh_from_db()
     return artifact_version
 
 

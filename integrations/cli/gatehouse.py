@@ -8,6 +8,7 @@
 
     gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all three steps
 
+    gatehouse register --model credit-risk/3                     vouch for a model that you trained
     gatehouse ship staging --model credit-risk/3                 request a model from MLflow
 
     gatehouse deploy production -- ./deploy.sh                   deploy with your own command
@@ -1326,7 +1327,14 @@ def add_rebuild_option(parser: argparse.ArgumentParser) -> None:
 def add_register_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``register``."""
     parser.add_argument(
-        "references", type=require_non_empty, nargs="+", metavar="IMAGE@DIGEST|IMAGE:TAG|FILE"
+        "references", type=require_non_empty, nargs="*", metavar="IMAGE@DIGEST|IMAGE:TAG|FILE"
+    )
+    parser.add_argument(
+        "--model",
+        type=parse_model_reference,
+        metavar="NAME/N",
+        help="state that you or this job produced this model or prompt in the registry; creates no "
+        "request. Add its local folder to vouch only for those files",
     )
     add_rebuild_option(parser)
     address = parser.add_mutually_exclusive_group()
@@ -2108,14 +2116,15 @@ def get_checked_out_commit() -> dict[str, str]:
 MAX_AUTHORS = 450
 """The server accepts 500. The remainder is reserved for authors who are added later."""
 MAX_OTHER_COMMITS = 5000
-_JOB_STARTERS = {
-    "GITHUB_ACTOR": "login",
-    "GITHUB_TRIGGERING_ACTOR": "login",
-    "GITLAB_USER_EMAIL": "email",
-    "GITLAB_USER_LOGIN": "login",
-    "BUILD_REQUESTEDFOREMAIL": "email",
-    "BUILD_USER_EMAIL": "email",
-}
+_JOB_STARTERS = (
+    {"login": "GITHUB_ACTOR"},
+    {"login": "GITHUB_TRIGGERING_ACTOR"},
+    {"email": "GITLAB_USER_EMAIL", "login": "GITLAB_USER_LOGIN"},
+    {"email": "BUILD_REQUESTEDFOREMAIL"},
+    {"email": "BUILD_USER_EMAIL"},
+    {"email": "BUILDKITE_BUILD_CREATOR_EMAIL"},
+    {"login": "CIRCLE_USERNAME"},
+)
 
 
 def get_source_paths(project: Mapping[str, Any], artifact: str) -> list[str]:
@@ -2194,11 +2203,21 @@ def find_option_setters(checkout: Checkout, ref: str) -> list[dict[str, str]]:
         value = re.sub(r"\W", ".", ref)
         commits += checkout.list_commits(NO_BASE_COMMIT, files, f"-G--since|SINCE|since:|{value}")
     starters = [
-        {field: os.environ[name][:254]}
-        for name, field in _JOB_STARTERS.items()
-        if os.environ.get(name) and (field == "login" or "@" in os.environ[name])
+        {field: value} for starter in list_job_starters() for field, value in starter.items()
     ]
     return [*starters, *list_people(commits)]
+
+
+def list_job_starters() -> list[dict[str, str]]:
+    """Return the users who started or restarted the job, according to the CI system's variables."""
+    starters = []
+    for variables in _JOB_STARTERS:
+        starter = {field: os.environ.get(name, "")[:254] for field, name in variables.items()}
+        if "@" not in starter.get("email", "@"):
+            del starter["email"]
+        if any(starter.values()):
+            starters.append({field: value for field, value in starter.items() if value})
+    return starters
 
 
 def list_people(commits: Iterable[Mapping[str, Any]]) -> list[dict[str, str]]:
@@ -2846,6 +2865,14 @@ def import_model(
     client: ApiClient, name: str, number: str, args: argparse.Namespace
 ) -> dict[str, Any]:
     """Have the model synced, wait for the version's import, and return its artifact version."""
+    status = wait_for_import(client, name, number, args)
+    return dict(client.get(f"artifact-versions/{status['artifact_version']}/"))
+
+
+def wait_for_import(
+    client: ApiClient, name: str, number: str, args: argparse.Namespace, *, needs_files: bool = True
+) -> Any:
+    """Have the model synced, and return the import's status. Its files are read once its run ends."""
     path = f"{client.project_path}model-import/"
     try:
         status = client.post(path, {"model": name, "version": int(number)})
@@ -2860,6 +2887,8 @@ def import_model(
     deadline = time.monotonic() + getattr(args, "timeout", IMPORT_TIMEOUT_SECONDS)
     shown, delay = "", 0.2
     while status["state"] == "pending":
+        if status["model_version"] and not needs_files:
+            return status
         if time.monotonic() >= deadline:
             # Not "pending", which pipelines take to mean that a request awaits approval.
             raise CommandError(
@@ -2877,7 +2906,7 @@ def import_model(
         raise CommandError(
             EXIT_USAGE if status["state"] == "missing" else EXIT_UNKNOWN, status["message"]
         )
-    return dict(client.get(f"artifact-versions/{status['artifact_version']}/"))
+    return status
 
 
 def list_imported_models(client: ApiClient, **filters: str) -> list[dict[str, Any]]:
@@ -4448,12 +4477,96 @@ def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:
     return EXIT_SUCCESS
 
 
+# ── vouchers.py ───────────────────────────────────────────────────────────────────────────────────
+# Vouching for a model version that the caller has produced: ``register --model``.
+
+
+def vouch_for_model(client: ApiClient, args: argparse.Namespace) -> dict[str, Any]:
+    """Return the voucher. It does not wait for the model's files, because the run may still be open."""
+    name, number = args.model
+    body: dict[str, Any] = {"digest": hash_own_model(args.references)} if args.references else {}
+    status = wait_for_import(client, name, number, args, needs_files=False)
+    path = f"model-versions/{status['model_version']}/vouchers/"
+    try:
+        current = client.get(path)
+    except CommandError as error:
+        if error.problem.get("status") != 404:
+            raise
+        message = "This Gatehouse server does not support register --model. Upgrade the server."
+        raise CommandError(EXIT_UNKNOWN, message) from error
+    if client.get("me/")["kind"] != "person":
+        body["source"] = describe_training_job(
+            client, current["artifact"], current["authors_since"]
+        )
+    voucher = dict(client.post(path, body))
+    client.console.info(f"Vouched for {name} {number} as {voucher['vouched_by']}.")
+    if voucher["problem"]:
+        client.console.warn(
+            f"Its authors are unknown, so two people review it. {voucher['problem']}"
+        )
+    if args.report:
+        item = import_model(client, name, number, args)
+        voucher["evidence"] = upload_reports(client, item, args.report, args)
+    return voucher
+
+
+def hash_own_model(paths: list[str]) -> str:
+    """Return the digest of the one folder among the paths."""
+    if len(paths) > 1 or not os.path.isdir(paths[0]):
+        raise CommandError(
+            EXIT_USAGE,
+            f"--model takes only the folder with the model's files, not {' '.join(paths)}. "
+            "Register other artifacts separately.",
+        )
+    if not (files := hash_folder(paths[0])):
+        raise CommandError(EXIT_USAGE, f"{paths[0]} contains no model files.")
+    return compute_folder_digest(files)
+
+
+def describe_training_job(client: ApiClient, artifact: str, since: str) -> dict[str, Any]:
+    """Return who started the job, and who wrote its commit and all commits after ``since``."""
+    checkout = Checkout()
+    source: dict[str, Any] = {
+        "build_url": expand_variables(detect_ci().build_url),
+        "starters": list_job_starters(),
+    }
+    if checkout.error:
+        client.console.warn(f"Cannot determine the commit authors: {checkout.error}.")
+        return source
+    project = client.get(client.project_path)
+    # The default paths describe the service, and may not include the training code.
+    paths = project.get("source_paths", {}).get(artifact, [])
+    if checkout.find_missing_paths(paths):
+        paths = []
+    if not checkout.is_ancestor(since, checkout.commit):
+        since = NO_BASE_COMMIT
+    source["truncated"] = checkout.is_truncated(since)
+    earlier = []
+    if since == NO_BASE_COMMIT:
+        earlier = list_people(checkout.list_commits(since, paths))
+        since = checkout.find_starting_commit(project["created_at"]) or since
+    latest = checkout.list_commits(NO_BASE_COMMIT, paths, "--max-count=1")
+    authors = list_people([*latest, *checkout.list_commits(since, paths)])
+    earlier = [person for person in earlier if person not in authors]
+    source |= {
+        "commit": checkout.commit,
+        "repository": checkout.get_repository_url(),
+        "tag_object": checkout.read_job_tag(),
+        "authors": authors,
+        "earlier_authors": earlier[: max(0, MAX_AUTHORS - len(authors))],
+    }
+    return {name: value for name, value in source.items() if value}
+
+
 # ── commands.py ───────────────────────────────────────────────────────────────────────────────────
 # The subcommands. Each docstring is also the help text of its command.
 
 
 def handle_register(client: ApiClient, args: argparse.Namespace) -> int:
-    """Register an artifact by its digest or tag."""
+    """Register an artifact by its digest or tag, or vouch for a model in a registry."""
+    if args.model:
+        client.console.result = vouch_for_model(client, args)
+        return EXIT_SUCCESS
     if args.model_config and args.kind != "prompt":
         raise CommandError(EXIT_USAGE, "--model-config requires --kind prompt.")
     described = []
@@ -5972,6 +6085,8 @@ def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         args.program = words[words.index("--") + 1 :]
         if not args.program:
             parser.error("the deployment command must follow --")
+    if args.command == "register" and not (args.references or args.model):
+        parser.error("register needs an image or a file, or --model NAME/N")
     for name, value in vars(args).items():
         if value is None:
             setattr(args, name, "")

@@ -30,6 +30,7 @@ from models_registry.sync.metric_updates import NEWEST_VERSIONS, SOURCE_GONE
 from models_registry.sync.plots import schedule_plot_import
 from models_registry.sync.registration import register_imported_version
 from models_registry.sync.snapshot import apply_measurements, compute_snapshot_digest, snapshot_run
+from models_registry.sync.vouchers import apply_vouchers
 
 MAX_BACKOFF_SECONDS = 3600
 
@@ -127,6 +128,7 @@ def complete_version_import(
         snapshot=row.snapshot_digest,
         files=len(row.files),
     )
+    apply_vouchers(row)
     if get_retraining_tag(row) != previous_tag:
         link_retraining_request(row, by=by)
     MODEL_CARDS.load()([row.artifact_version.pk])

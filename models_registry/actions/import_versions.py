@@ -84,5 +84,9 @@ def _get_models_by_name(
 
 
 def _get_authors(row: ModelVersion) -> dict[str, str]:
-    authors = {"trained_by": row.trained_by, "registered_by": row.registered_by}
+    authors = {
+        "trained_by": row.trained_by,
+        "run_started_by": row.run_started_by,
+        "registered_by": row.registered_by,
+    }
     return {role: name for role, name in authors.items() if name}

@@ -78,7 +78,10 @@ class ModelVersionSummarySerializer(serializers.Serializer[Any]):
     aliases = serializers.ListField(child=serializers.CharField())
     stage = serializers.CharField()
     status = serializers.CharField()
-    trained_by = serializers.CharField()
+    trained_by = serializers.CharField(help_text="As the registry's client reported it.")
+    run_started_by = serializers.CharField(
+        help_text="The user that the run was created with, if that differs from `trained_by`."
+    )
     git_commit = serializers.CharField()
     registered_at = serializers.DateTimeField(allow_null=True)
     gone_at = serializers.DateTimeField(allow_null=True)

@@ -103,6 +103,8 @@ class RemoteRun:
     began_at: datetime | None = None
     ended_at: datetime | None = None
     user: str = ""
+    original_user: str = ""
+    """The user that the run was created with, if ``user`` can be edited afterward."""
     git_commit: str = ""
     """The training code's commit, unless it is in MLflow's tags."""
     tags: dict[str, str] = field(default_factory=dict)

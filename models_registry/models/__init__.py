@@ -16,6 +16,7 @@ from models_registry.models.retraining import (
 )
 from models_registry.models.status_tags import StatusTagSync
 from models_registry.models.version import DigestBasis, Intake, IntegrityOutcome, ModelVersion
+from models_registry.models.voucher import Voucher
 
 __all__ = [
     "AliasOrder",
@@ -43,5 +44,6 @@ __all__ = [
     "SyncPhase",
     "SyncResult",
     "TriggerKind",
+    "Voucher",
     "WebhookDelivery",
 ]

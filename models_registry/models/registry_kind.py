@@ -37,6 +37,8 @@ class RegistryKind(ABC):
     """The stage that the client's ``record_approval`` sets, if it has that method."""
     has_aliases: ClassVar[bool] = True
     """Whether Gatehouse can set aliases."""
+    authenticates_creator: ClassVar[bool] = False
+    """Whether it verifies ``RemoteVersion.registered_by``. With ``trained_by``, that is a shared role."""
     has_webhooks: ClassVar[bool] = False
     has_workspaces: ClassVar[bool] = False
 

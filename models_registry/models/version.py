@@ -202,7 +202,9 @@ class ModelVersion(models.Model):
     git_dirty = models.BooleanField(null=True, blank=True)
     """Whether the working copy had uncommitted changes. Null if unknown."""
     trained_by = models.CharField(max_length=254, blank=True)
-    """The MLflow user who ran the training. Personal data, so never a plain audit fact."""
+    """The trainer, as the registry's client reported. Personal data, so never a plain audit fact."""
+    run_started_by = models.CharField(max_length=254, blank=True, default="", db_default="")
+    """The user that the run was created with, if its tag ``mlflow.user`` names another."""
     registered_by = models.CharField(max_length=254, blank=True)
     """The user who registered the version. MLflow leaves it empty, even with authentication."""
     license = models.TextField(blank=True, default="", db_default="")
@@ -295,6 +297,12 @@ class ModelVersion(models.Model):
         )
         is_readable = registry.kind == DEFAULT_KIND and registry.is_active
         return has_source and is_readable and self.intake == Intake.COMPLETE
+
+    @property
+    def authenticated_creator(self) -> str:
+        """``registered_by``, if the registry verified that it is one user's name. Reads the registry."""
+        is_verified = self.model.registry.product.authenticates_creator and not self.trained_by
+        return self.registered_by if is_verified else ""
 
     @property
     def aliases(self) -> list[str]:

@@ -14,11 +14,15 @@ def get_version_authors(row: ModelVersion) -> list[dict[str, str]]:
 
     An empty list means that the authors are unknown, not that there are none.
     """
-    names = dict.fromkeys(name for name in (row.trained_by, row.registered_by) if name)
-    # Another registry's username must not match an account's MLflow identity.
-    kind = row.model.registry.kind
-    prefix = "" if kind == MLFLOW else f"{kind}:"
-    return [{"email": name} if "@" in name else {MLFLOW: prefix + name} for name in names]
+    names = filter(None, (row.trained_by, row.run_started_by, row.registered_by))
+    return [build_author(name, row.model.registry.kind) for name in dict.fromkeys(names)]
+
+
+def build_author(name: str, kind: str) -> dict[str, str]:
+    """Another registry's username must not match an account's MLflow identity, so it gets a prefix."""
+    if "@" in name:
+        return {"email": name}
+    return {MLFLOW: name if kind == MLFLOW else f"{kind}:{name}"}
 
 
 def register_imported_version(

@@ -32,6 +32,8 @@ MAX_VALUE_LENGTH: Final = 5000
 # Large tags that are not needed: the history of logged models and the working copy diff.
 _EXCLUDED_TAGS: Final = frozenset({"mlflow.log-model.history", "mlflow.source.git.diff"})
 _GIT_TAG_PREFIX: Final = "mlflow.source.git."
+_NO_USER: Final = "unknown"
+"""What MLflow's client sends as the run's user if it has none."""
 _TRUE: Final = frozenset({"true", "1", "yes"})
 _FALSE: Final = frozenset({"false", "0", "no"})
 _DIGEST_FIELDS: Final = (
@@ -76,7 +78,7 @@ def snapshot_run(row: ModelVersion, run: RemoteRun | None) -> None:
     if not row.registered_by and registry.kind == DEFAULT_KIND:
         remarks.append(
             "MLflow does not record who registered a version. The run's user, as the client reported "
-            "it, is treated as its only author."
+            "it, is treated as an author."
         )
     row.remarks = remarks
     row.snapshot_digest = compute_snapshot_digest(row)
@@ -117,7 +119,8 @@ def apply_measurements(row: ModelVersion, found: RemoteMeasurements) -> None:
 def compute_snapshot_digest(row: ModelVersion) -> str:
     """Return the digest of the snapshot: SHA-256 of its JSON with sorted keys."""
     fields = {name: getattr(row, name) for name in _DIGEST_FIELDS}
-    fields |= {name: value for name in ("license", "card") if (value := getattr(row, name))}
+    optional = ("license", "card", "run_started_by")
+    fields |= {name: value for name in optional if (value := getattr(row, name))}
     return f"sha256:{hashlib.sha256(orjson.dumps(fields, option=orjson.OPT_SORT_KEYS)).hexdigest()}"
 
 
@@ -139,6 +142,8 @@ def _copy_run_fields(row: ModelVersion, run: RemoteRun, remarks: list[str]) -> N
     row.git_repository = tags.get(f"{_GIT_TAG_PREFIX}repoURL", "")[:500]
     row.git_dirty = _parse_bool(tags.get(f"{_GIT_TAG_PREFIX}dirty", ""))
     row.trained_by = run.user[:254]
+    is_other_user = run.original_user not in {run.user, _NO_USER}
+    row.run_started_by = run.original_user[:254] if is_other_user else ""
 
 
 def _truncate_mapping(values: Mapping[str, str], label: str, remarks: list[str]) -> dict[str, str]:

@@ -17,15 +17,24 @@ from catalog.views.pagination import paginate
 from catalog.views.projects import ProjectPage
 from models_registry.actions.request_metric_refresh import request_metric_refresh
 from models_registry.actions.resolve_finding import resolve_model_finding
+from models_registry.actions.vouch import vouch_for_version
 from models_registry.display.sections import get_version_sections
 from models_registry.forms import ModelFilter, ResolveFindingForm, RetrainingRequestForm
 from models_registry.inventory.hooks import MODEL_OVERVIEW
 from models_registry.inventory.models import InventoryModel
-from models_registry.models import Finding, FindingState, ModelVersion, RegisteredModel, Registry
+from models_registry.models import (
+    Finding,
+    FindingState,
+    ModelVersion,
+    RegisteredModel,
+    Registry,
+    Voucher,
+)
 from models_registry.models.finding import count_open_findings
 from models_registry.retraining.display import build_retraining_summary
 from models_registry.sync.aliases import describe_pending_aliases
 from models_registry.sync.status_tags import without_status_tags
+from models_registry.sync.vouchers import list_vouchers
 from models_registry.views.metrics import build_metrics_context
 
 PAGE_SIZE: Final = 25
@@ -153,6 +162,7 @@ class ModelVersionPage(Page):
         ).filter(Q(version=version) | Q(facts__version=str(version.number)))
         sections = get_version_sections(version, self.caller)
         first = {name for section in sections for name in section.first_metrics}
+        vouchers = list_vouchers(version)
         return {
             "version": version,
             "model": model,
@@ -164,8 +174,27 @@ class ModelVersionPage(Page):
             "findings": [(finding, None) for finding in get_display_findings(findings)],
             "metrics": build_metrics_context(version, self.caller, first),
             "sections": sections,
+            "vouchers": vouchers,
+            "may_vouch": self._may_vouch(vouchers),
             "crumbs": get_model_breadcrumbs(model),
         }
+
+    def _may_vouch(self, vouchers: list[Voucher]) -> bool:
+        if self.version.gone_at or any(row.vouched_by_id == self.caller.pk for row in vouchers):
+            return False
+        permissions = get_project_permissions(self.version.model.registry.project, self.caller)
+        return permissions.has(Permission.REGISTER_ARTIFACT)
+
+
+class VouchForVersion(PageAction, ModelVersionPage):
+    """``/model-versions/<id>/vouch/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        vouch_for_version(self.version, by=self.caller)
+        return f"You vouched for {self.version}. Someone else must approve it."
+
+    def get_success_url(self) -> str:
+        return reverse("models_registry:version", args=[self.version.pk])
 
 
 class RefreshMetrics(PageAction, ModelVersionPage):

@@ -52,7 +52,11 @@ def link_gate(gate: GateResult, detail: ChangeRequestDetail) -> BlockerLink:
     return BlockerLink(gate.satisfied_by, *_get_gate_link(gate, detail))
 
 
-def _get_authors_link(request: ChangeRequest) -> tuple[str, str]:
+def _get_authors_link(gate: GateResult, request: ChangeRequest) -> tuple[str, str]:
+    if pk := get_gate_params(gate).get("unvouched"):
+        return reverse(
+            "models_registry:version", args=[pk], fragment="origin-title"
+        ), "View version"
     if any(request.unknown_authors or ()):
         return reverse("catalog:unmatched-authors", args=[request.project.slug]), "Match authors"
     return "#authors-title", "View authors"
@@ -79,7 +83,7 @@ def _get_review_link(gate: GateResult, slug: str) -> tuple[str, str]:
 
 def _get_gate_link(gate: GateResult, detail: ChangeRequestDetail) -> tuple[str, str]:
     if gate.name == KNOWN_AUTHORS_GATE:
-        return _get_authors_link(detail.change_request)
+        return _get_authors_link(gate, detail.change_request)
     if is_code_review(gate, detail):
         return _get_review_link(gate, detail.change_request.project.slug)
     if gate.item is None:

@@ -2,9 +2,13 @@
 
 from typing import Any, Final
 
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db.models import OuterRef, Value
+from django.db.models.functions import Coalesce, NullIf
+
 from catalog.models import ArtifactKind, User
 from common.ticket_keys import build_ticket_url, find_ticket_keys
-from models_registry.models import ModelVersion
+from models_registry.models import ModelVersion, Voucher
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ReportLine, get_report_url
 from releases.contents.commits import Reference
@@ -85,8 +89,17 @@ def _find_imported_versions(detail: ChangeRequestDetail) -> list[ModelVersion]:
     if not ids:
         return []
     rows = ModelVersion.objects.filter(artifact_version__in=ids).only(
-        "model", "number", "gone_at", "run_id", "experiment_id", "run_deleted_at"
+        "model", "number", "gone_at", "run_id", "experiment_id", "run_deleted_at",
+        "trained_by", "run_started_by", "registered_by",
+    )  # fmt: skip
+    vouchers = Voucher.objects.filter(
+        digest=OuterRef("artifact_version__digest"),
+        version__model__registry__project=detail.change_request.project_id,
+        problem="",
     )
+    name = Coalesce(NullIf("vouched_by__full_name", Value("")), "vouched_by__username")
+    names = vouchers.values_list(name).order_by(name).distinct()
+    rows = rows.annotate(voucher_names=ArraySubquery(names))
     return list(rows.select_related("model__registry", "model__artifact").order_by("model__name"))
 
 

@@ -57,8 +57,8 @@ class ModelSetupForm(forms.Form):
             required=False,
             initial=self.subscription.is_active if self.subscription else not state.has_deployments,
             help_text="Starts with the newest version, and turns on automatic promotion between the "
-            "environments. Gates and approvals still apply. Use this only if model reviewers cannot "
-            "write to MLflow, which lets a client choose the trainer's name.",
+            "environments. Gates and approvals still apply. After you save, add the line shown "
+            "here to your training script. Without it, two people review each version.",
         )
 
     def _add_policy_fields(self, document: Document) -> None:
@@ -122,7 +122,7 @@ class ModelSetupForm(forms.Form):
                 self.state.find_assignee(TRAINER, author.value),
                 required=False,
                 help_text="They cannot approve these models. The match applies in all projects, so "
-                "leave it empty for a name that several people use.",
+                "leave it empty for a shared name such as root or airflow.",
             )
 
     def _build_person_field(

@@ -23,6 +23,7 @@ class StepProgress:
         links: ``(url, label)`` pairs for continuing the step.
         is_pending: Whether the status is expected to change, so the page should poll.
         is_optional: Whether the setup continues without this step.
+        code: Text to copy, which the last message introduces.
     """
 
     is_done: bool = False
@@ -31,6 +32,7 @@ class StepProgress:
     links: Sequence[tuple[str, str]] = ()
     is_pending: bool = False
     is_optional: bool = False
+    code: str = ""
 
 
 @dataclass(frozen=True)

@@ -69,6 +69,7 @@ from releases.api.validations import (
     ValidationsView,
 )
 from releases.api.values_source import ValuesBaseView
+from releases.api.vouchers import VouchersView
 from releases.api.waiver_requests import DeclineWaiverRequestView, WaiverRequestsView
 from releases.api.waivers import (
     ChangeRequestWaiversView,
@@ -108,6 +109,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("artifact-versions/<int:pk>/bar/", QuarantineVersionView.as_view()),
     path("releases/<int:pk>/bar/", QuarantineReleaseView.as_view()),
     path("artifact-versions/<int:pk>/evidence/", VersionEvidenceView.as_view()),
+    path("model-versions/<int:pk>/vouchers/", VouchersView.as_view()),
     path("model-cards/", ModelCardsView.as_view()),
     path(f"{MODEL_CARD_PATH}/", ModelCardView.as_view()),
     path(f"{MODEL_CARD_PATH}/import/", CardImportView.as_view()),

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, is_vouched_name
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import ArtifactVersion
 from releases.contents.change_history import AuthorCredit
@@ -52,7 +52,11 @@ def find_agent_commits(
             and BEFORE_STARTING_COMMIT_KEY not in commit
             and hides_person(commit.get("authors", []))
         ]
-        authors = [author for author in version.authors if BEFORE_STARTING_COMMIT_KEY not in author]
+        authors = [author for author in version.authors if _is_recent_writer(author)]
         if not ids and hides_person(authors):
             ids = [version.commit]
         yield from (AgentCommit(version, commit_id) for commit_id in ids)
+
+
+def _is_recent_writer(author: Mapping[str, str]) -> bool:
+    return BEFORE_STARTING_COMMIT_KEY not in author and not is_vouched_name(author)

@@ -16,6 +16,7 @@ from catalog.artifacts.author_accounts import (
 from catalog.artifacts.authors import (
     BEFORE_STARTING_COMMIT_KEY,
     MLFLOW,
+    is_vouched_name,
 )
 from releases.contents.agent_commits import AgentCommit, find_agent_commits
 from releases.contents.change_history import Author, AuthorCredit, is_mlflow_user
@@ -32,7 +33,7 @@ class ReleaseAuthors:
             commits precede the repository's starting commit.
         agent_commits: the commits whose only authors are coding agents. Each is also in ``unknown``.
         unmatched: the authors behind ``unknown``, with ``{}`` for one who has no name.
-        other_roles: those of ``known`` who trained a model or declared authors.
+        other_roles: those of ``known`` who trained or vouched for a model, or declared authors.
         declared: the credits of the users who added authors after a version was registered.
         has_only_bots: whether every author is a service account or a dependency bot.
         legacy_known, legacy_unknown: the same under the legacy rule, which considered only the
@@ -74,14 +75,18 @@ def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
     claimants = list(_match_claimants(unmatched))
     claimed = [credit for _, credit in claimants]
     matches = [*matches, *claimants][::-1]  # the first credit describes a user
-    own = [credit for credit in credited if not credit.is_from_skipped_version]
+    own = [
+        credit for credit in credited if not (credit.is_from_skipped_version or credit.is_voucher)
+    ]
     exact = [credit for credit in own if _is_exact_match(credit, accounts)]
+    # A name from a registry cannot show who is behind a commit.
+    writers = [credit for credit in credited if not is_vouched_name(credit.author)]
     agent_commits = tuple(find_agent_commits(credited, is_bot))
     unknown = [
         credit
         for credit in unmatched
         if not _is_before_start(credit)
-        and (needs_account(credit.author) or _is_merge_committer_without_author(credit, credited))
+        and (needs_account(credit.author) or _is_merge_committer_without_author(credit, writers))
     ]
     return ReleaseAuthors(
         known={pk: _describe_contribution(credit) for pk, credit in matches},
@@ -99,7 +104,7 @@ def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
             *({} for _ in agent_commits[:1]),
         ),
         agent_commits=agent_commits,
-        declared=tuple(credit for credit in credited if isinstance(credit.author, int)),
+        declared=tuple(credit for credit in credited if _is_declaration(credit)),
         has_only_bots=not unknown
         and {pk for pk, _ in matches} <= bots
         and (bool(matches) or any(is_dependency_bot(credit.author) for credit in credited)),
@@ -115,7 +120,7 @@ def _match_claimants(unmatched: Sequence[AuthorCredit]) -> Iterator[tuple[int, A
     keys = [
         (key, row)
         for row in unmatched
-        if needs_account(row.author)
+        if needs_account(row.author) or is_vouched_name(row.author)
         for key in get_identity_keys(row.author)
     ]
     claims = find_identity_claims({key for key, _ in keys})
@@ -139,6 +144,10 @@ def _is_merge_committer_without_author(
 def _get_identities(author: Author) -> dict[str, str]:
     keys = dict(get_identity_keys(author)) if needs_account(author) else {}
     return {part: keys[kind] for part, kind in IDENTITY_KINDS.items() if kind in keys}
+
+
+def _is_declaration(credit: AuthorCredit) -> bool:
+    return isinstance(credit.author, int) and not credit.is_voucher
 
 
 def _is_before_start(credit: AuthorCredit) -> bool:
@@ -165,6 +174,8 @@ def _is_exact_match(credit: AuthorCredit, accounts: Mapping[IdentityKey, int]) -
 
 def _describe_contribution(credit: AuthorCredit) -> str:
     suffix = " (an included earlier version)" if credit.is_from_skipped_version else ""
+    if credit.is_voucher:
+        return f"vouched for {credit.version}{suffix}"
     if isinstance(credit.author, int):
         return f"declared the authors of {credit.version}{suffix}"
     if credit.was_trained:

@@ -49,6 +49,8 @@ class AuthorCredit:
     """A commit to name in messages. It is also set for a truncated or claimed list."""
     named_commit: str = ""
     """Set instead if this person may have named that commit as the one that runs today."""
+    is_voucher: bool = False
+    """Whether the user vouched for the version, instead of declaring its authors."""
 
 
 @dataclass(frozen=True)
@@ -301,8 +303,13 @@ def get_credits(versions: Iterable[ArtifactVersion]) -> list[AuthorCredit]:
 
 def _get_credits(version: ArtifactVersion) -> list[AuthorCredit]:
     trained = version.artifact.kind == ArtifactKind.MODEL
-    authors: list[Author] = [*(version.authors or [None]), *version.authors_named_by]
-    return [
+    unnamed = [] if version.vouched_by else [None]
+    authors: list[Author] = [*(version.authors or unnamed), *version.authors_named_by]
+    vouchers = [
+        AuthorCredit(pk, str(version), version_ids=(version.pk,), is_voucher=True)
+        for pk in version.vouched_by
+    ]
+    return vouchers + [
         AuthorCredit(
             author,
             str(version),

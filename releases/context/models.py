@@ -15,6 +15,7 @@ from models_registry.models import ModelVersion
 from releases.contents.hosted_models import get_end_of_life
 from releases.context.fact import FactGroup, fact
 from releases.context.gate_inputs import TIME_BEFORE_ANY_EXPIRY
+from releases.context.loaders.unvouched_models import find_unvouched_models
 from releases.hooks import RETRAINING_CAUSES
 from releases.model_review.comparison.champion import (
     ChampionVersionMap,
@@ -60,6 +61,11 @@ class ModelFacts(FactGroup):
             row for row in self._change.versions if row.artifact.kind in kinds
         )
         return {row.artifact_version_id or 0: row for row in _load_records(ids)} if ids else {}
+
+    @fact
+    def unvouched(self) -> list[ModelVersion]:
+        """The records that count as author gaps."""
+        return find_unvouched_models(self._change)
 
     @fact
     def end_of_life_dates(self) -> list[tuple[ArtifactVersion, date]]:

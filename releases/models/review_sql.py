@@ -35,7 +35,8 @@ SELECT contributor.id FROM {_SAME_CONTENT}
     LEFT JOIN models_registry_modelversion imported ON imported.artifact_version_id = same.id
     LEFT JOIN models_registry_retrainingrequest training ON training.version_id = imported.id
     CROSS JOIN LATERAL (
-        SELECT unnest(same.authors_named_by || same.registered_by_id || training.requested_by_id)
+        SELECT unnest(same.authors_named_by || same.vouched_by || same.registered_by_id
+            || training.requested_by_id)
         UNION ALL SELECT proposed_by_id FROM catalog_configchange
         WHERE id = ANY(same.confirmation_ids || training.confirmation_ids)
             AND state <> '{ConfigChangeState.APPLIED}'

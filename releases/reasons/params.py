@@ -16,6 +16,8 @@ class GateParams(TypedDict, total=False):
     pull_requests: Sequence[str]
     review_problem: str
     """Why a code review was not accepted."""
+    unvouched: int
+    """The ID of a model version that lacks a voucher."""
 
 
 class _MessageValues(TypedDict, total=False):

@@ -49,7 +49,13 @@ def read_tutorial(mlflow: str, start: str, end: str) -> str:
 
 def use_mlflow_python(reader) -> None:
     """Open the next terminal in MLflow's Python environment, under Dana's system username."""
-    reader.environment["PATH"] = f"{Path(PYTHON).parent}:{reader.environment['PATH']}"
+    # The terminal's `gatehouse` is a shell function, which a training script cannot call.
+    command = reader.directory / "bin/gatehouse"
+    command.parent.mkdir(exist_ok=True)
+    command.write_text(f'#!/bin/sh\n{reader.command} "$@"\n')
+    command.chmod(0o755)
+    folders = (Path(PYTHON).parent, command.parent, reader.environment["PATH"])
+    reader.environment["PATH"] = ":".join(map(str, folders))
     reader.environment |= {"MLFLOW_DISABLE_TELEMETRY": "true", "LOGNAME": "dkim"}
 
 

@@ -43,14 +43,17 @@ def wait_for_status(mlflow, number, status):
 def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader):
     use_mlflow_python(reader)
     reader.follow(read_tutorial(mlflow, "Train a model", "Add the policy and the team"))
-    for name, link in finish_wizard(reader, mlflow).items():
+    links = finish_wizard(reader, mlflow)
+    training_line = reader.page.get_by_role("region", name="model step's code").inner_text()
+    for name, link in links.items():
         accept_invitation(reader, name, link)
     wait_for_status(mlflow, 1, "awaiting approval (production)")
-    reader.follow(read_tutorial(mlflow, "Approve", "Retrain"))
+    reader.follow(read_tutorial(mlflow, "Approve", "Vouch for new versions"))
     accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
     assert accuracy in reader.page.inner_text("main").split()
 
-    reader.follow(read_tutorial(mlflow, "Retrain", "Review the new versions"))
+    reader.follow(read_tutorial(mlflow, "Vouch for new versions", "Review the new versions"))
+    assert training_line in (reader.directory / "train.py").read_text()
     wait_for_status(mlflow, 3, "blocked (production)")
     reader.follow(read_tutorial(mlflow, "Review the new versions", "Next steps"))
     reader.expect_text("postcodes-production v2 is now active")

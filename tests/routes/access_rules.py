@@ -115,6 +115,7 @@ api/v1/model-inventory/<int:pk>/
 api/v1/model-registries/<int:pk>/
 api/v1/model-registries/<int:pk>/sync/
 api/v1/model-versions/<int:pk>/refresh/
+api/v1/model-versions/<int:pk>/vouchers/
 api/v1/model-versions/<int:pk>/
 api/v1/model-versions/<int:pk>/lineage/
 api/v1/models/<int:pk>/
@@ -272,6 +273,7 @@ model-registries/<int:pk>/edit/
 model-registries/<int:pk>/live/
 model-registries/<int:pk>/sync/
 model-versions/<int:pk>/refresh/
+model-versions/<int:pk>/vouch/
 model-plots/<int:pk>/
 model-versions/<int:pk>/
 model-versions/<int:pk>/deploy/

@@ -65,7 +65,7 @@ class Journey:
             Choose `Shell script` in **CI system**, enter `orders-api` in **Image name**,
             enter `api/server` in **Workload**, and select **Create pipeline**.
         """)
-        reader.run(f"export GATEHOUSE_TOKEN={copy(reader, 'New token for your pipeline')}\n")
+        reader.run(f"CI_TOKEN={copy(reader, 'New token for your pipeline')}\n")
         for name, link in links.items():
             accept_invitation(reader, name, link)
 
@@ -99,7 +99,8 @@ class Journey:
             export GATEHOUSE_URL={self.url} GATEHOUSE_PROJECT=postcodes
             curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
             git tag 1.0.0 && ./build.sh
-            python3 gatehouse ship production --version 1.0.0 --artifact image.json --report reports/tests.xml
+            GATEHOUSE_TOKEN="$CI_TOKEN" python3 gatehouse ship production --version 1.0.0 \\
+              --artifact image.json --report reports/tests.xml
         """)
         return json.loads((repository.path / "image.json").read_text())["containerimage.digest"]
 
@@ -126,6 +127,10 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
     [record] = journey.get("model-inventory/")["results"]
     assert (record["owner"], record["risk_tier"]) == ("dana", "high")
 
+    journey.follow("Vouch for new versions", "Retrain")
+    reader.open(journey.url)
+    reader.sign_in("rita")
+    journey.forms.clear()
     reader.run("python3 train.py 400\n")
     second = journey.approve_model(2)
     reader.run("python3 train.py 20\n")

@@ -33,6 +33,12 @@ _REVISIONS: Final = f"""{_VERSIONS} JOIN releases_modelcard c ON c.artifact_vers
 _AUTHORS: Final = (
     f"SELECT id FROM catalog_user WHERE kind = 'person' AND id IN ({build_authors_sql('v.id')})"
 )
+_VOUCHERS: Final = """SELECT voucher.vouched_by_id FROM models_registry_voucher voucher
+    JOIN models_registry_modelversion vouched ON vouched.id = voucher.version_id
+    JOIN catalog_artifactversion same ON same.id = vouched.artifact_version_id
+    JOIN catalog_artifact owner ON owner.id = same.artifact_id
+WHERE voucher.digest = v.digest AND voucher.problem = ''
+    AND owner.project_id = (SELECT project_id FROM catalog_artifact WHERE id = v.artifact_id)"""
 _CHANGE: Final = "'CR-' || cr.number AS change_request"
 _STATE: Final = (
     "CASE WHEN v.artifact_id = ANY(cr.not_applied) THEN 'not applied' ELSE {} END AS state"
@@ -87,6 +93,8 @@ WHERE m.id IN ({RECORD_IDS_SQL}) ORDER BY m.merged_into_id NULLS FIRST, m.id""",
 SELECT v.version, v.digest, mv.digest_basis, coalesce(mv.registered_at, v.registered_at) AS registered_at,
     mv.run_id AS run, v.commit,
     ARRAY{_select_users(_AUTHORS)} AS trained_or_registered_by,
+    CASE WHEN mv.trained_by <> '' THEN 'client-reported' END AS trainer_name,
+    ARRAY{_select_users(_VOUCHERS)} AS vouched_for_by,
     {build_validation_state_sql("v.id", "%(at)s::timestamptz")} AS validation,
     {build_reviewed_sql("v.id")} AS card_reviewed, mv.gone_at AS deleted_at
 FROM {_VERSIONS} ORDER BY v.id DESC""",

@@ -21,7 +21,8 @@ _LABELS: Final = {
 _MODEL_TABLES: Final = {
     "conditions": "source text* owner due_on closed_at",
     "findings": "found_at severity environment state description*",
-    "versions": "version registered_at trained_or_registered_by* validation card_reviewed",
+    "versions": "version registered_at trained_or_registered_by* trainer_name vouched_for_by* "
+    "validation card_reviewed",
     "change_requests": "change_request version environment kind state requested_by*",
     "approvals": "change_request approver roles decision given_at comment*",
     "deployments": "change_request version environment* state started_at finished_at",

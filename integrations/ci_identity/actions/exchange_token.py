@@ -48,13 +48,15 @@ def exchange_identity_token(
     selected = _select_trusts(trusts, project)
     _consume_token(token, claims, key, selected[0])
     scopes = {scope for trust in selected for scope in trust.scopes}
+    issuer = get_issuer_types()[selected[0].kind]
     return issue_token(
         selected[0].account.user,
         name=f"CI job ({selected[0]})"[:100],
         scopes=scopes,
         expires_at=timezone.now() + API_TOKEN_LIFETIME,
         trust=selected[0],
-        job_source=get_issuer_types()[selected[0].kind].get_job_source(claims),
+        job_source=issuer.get_job_source(claims),
+        job_starter=issuer.get_job_starter(claims),
         by=get_system_user(),
     )
 

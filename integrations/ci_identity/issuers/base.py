@@ -30,6 +30,7 @@ class OidcIssuerType:
         algorithms: accepted signature algorithms; never read from the token.
         logged_claims: claims that identify the run in the audit log.
         source_claims: the claims with the run's repository, commit and ref, if tokens have them.
+        starter_claims: the claims with the ``login`` or ``email`` of the user who started the run.
         identity_help: tells users where to find the IDs.
     """
 
@@ -47,6 +48,7 @@ class OidcIssuerType:
     algorithms: ClassVar[tuple[str, ...]] = ("RS256",)
     logged_claims: ClassVar[tuple[str, ...]] = ("sub",)
     source_claims: ClassVar[tuple[str, str, str] | None] = None
+    starter_claims: ClassVar[Mapping[str, str]] = {}
     identity_help: ClassVar[str]
 
     def get_claim(self, claims: Claims, name: str) -> str | None:
@@ -74,6 +76,14 @@ class OidcIssuerType:
         is_merge = ref.startswith(("refs/pull/", "refs/merge-requests/"))
         is_known = repository and re.fullmatch(r"[0-9a-f]{40,64}", commit) and not is_merge
         return (repository, commit) if is_known else ("", "")
+
+    def get_job_starter(self, claims: Claims) -> dict[str, str] | None:
+        """Return who started the run, in the format of an author, if the token names them."""
+        starter = {}
+        for field, name in self.starter_claims.items():
+            if value := self.get_claim(claims, name):
+                starter[field] = value[:254]
+        return starter or None
 
     def get_trustable_identities(self, claims: Claims) -> list[str]:
         """Return every identity under which a trust can cover this job."""

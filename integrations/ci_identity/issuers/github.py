@@ -34,6 +34,7 @@ class GitHub(OidcIssuerType):
     manual_run_claims = ({"event_name": "workflow_dispatch"},)
     repository_claims = ("repository_id", "workflow_ref", "job_workflow_ref")
     source_claims = ("repository", "sha", "ref")
+    starter_claims = {"login": "actor"}
     logged_claims = ("repository", "ref", "sha", "run_id", "run_attempt")
     identity_help = (
         "Run gh api repos/OWNER/NAME --jq '.id, .owner.id' to get the IDs. In a job, they are "

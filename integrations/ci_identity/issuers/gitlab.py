@@ -28,6 +28,7 @@ class GitLab(OidcIssuerType):
     manual_run_claims = tuple({"pipeline_source": name} for name in ("api", "trigger", "web"))
     repository_claims = ("project_id", "ci_config_ref_uri")
     source_claims = ("project_path", "sha", "ref_path")
+    starter_claims = {"login": "user_login", "email": "user_email"}
     logged_claims = ("project_path", "ref_path", "sha", "pipeline_id", "job_id")
     identity_help = "In a job, the IDs are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."
 

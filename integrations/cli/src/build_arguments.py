@@ -82,7 +82,14 @@ def add_rebuild_option(parser: argparse.ArgumentParser) -> None:
 def add_register_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``register``."""
     parser.add_argument(
-        "references", type=require_non_empty, nargs="+", metavar="IMAGE@DIGEST|IMAGE:TAG|FILE"
+        "references", type=require_non_empty, nargs="*", metavar="IMAGE@DIGEST|IMAGE:TAG|FILE"
+    )
+    parser.add_argument(
+        "--model",
+        type=parse_model_reference,
+        metavar="NAME/N",
+        help="state that you or this job produced this model or prompt in the registry; creates no "
+        "request. Add its local folder to vouch only for those files",
     )
     add_rebuild_option(parser)
     address = parser.add_mutually_exclusive_group()

@@ -46,10 +46,14 @@ from integrations.cli.src.verdicts import (
     format_reasons,
     print_verdict,
 )
+from integrations.cli.src.vouchers import vouch_for_model
 
 
 def handle_register(client: ApiClient, args: argparse.Namespace) -> int:
-    """Register an artifact by its digest or tag."""
+    """Register an artifact by its digest or tag, or vouch for a model in a registry."""
+    if args.model:
+        client.console.result = vouch_for_model(client, args)
+        return EXIT_SUCCESS
     if args.model_config and args.kind != "prompt":
         raise CommandError(EXIT_USAGE, "--model-config requires --kind prompt.")
     described = []

@@ -19,14 +19,15 @@ if TYPE_CHECKING:
 MAX_AUTHORS = 450
 """The server accepts 500. The remainder is reserved for authors who are added later."""
 MAX_OTHER_COMMITS = 5000
-_JOB_STARTERS = {
-    "GITHUB_ACTOR": "login",
-    "GITHUB_TRIGGERING_ACTOR": "login",
-    "GITLAB_USER_EMAIL": "email",
-    "GITLAB_USER_LOGIN": "login",
-    "BUILD_REQUESTEDFOREMAIL": "email",
-    "BUILD_USER_EMAIL": "email",
-}
+_JOB_STARTERS = (
+    {"login": "GITHUB_ACTOR"},
+    {"login": "GITHUB_TRIGGERING_ACTOR"},
+    {"email": "GITLAB_USER_EMAIL", "login": "GITLAB_USER_LOGIN"},
+    {"email": "BUILD_REQUESTEDFOREMAIL"},
+    {"email": "BUILD_USER_EMAIL"},
+    {"email": "BUILDKITE_BUILD_CREATOR_EMAIL"},
+    {"login": "CIRCLE_USERNAME"},
+)
 
 
 def get_source_paths(project: Mapping[str, Any], artifact: str) -> list[str]:
@@ -105,11 +106,21 @@ def find_option_setters(checkout: Checkout, ref: str) -> list[dict[str, str]]:
         value = re.sub(r"\W", ".", ref)
         commits += checkout.list_commits(NO_BASE_COMMIT, files, f"-G--since|SINCE|since:|{value}")
     starters = [
-        {field: os.environ[name][:254]}
-        for name, field in _JOB_STARTERS.items()
-        if os.environ.get(name) and (field == "login" or "@" in os.environ[name])
+        {field: value} for starter in list_job_starters() for field, value in starter.items()
     ]
     return [*starters, *list_people(commits)]
+
+
+def list_job_starters() -> list[dict[str, str]]:
+    """Return the users who started or restarted the job, according to the CI system's variables."""
+    starters = []
+    for variables in _JOB_STARTERS:
+        starter = {field: os.environ.get(name, "")[:254] for field, name in variables.items()}
+        if "@" not in starter.get("email", "@"):
+            del starter["email"]
+        if any(starter.values()):
+            starters.append({field: value for field, value in starter.items() if value})
+    return starters
 
 
 def list_people(commits: Iterable[Mapping[str, Any]]) -> list[dict[str, str]]:

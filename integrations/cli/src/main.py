@@ -6,6 +6,7 @@
 
     gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all three steps
 
+    gatehouse register --model credit-risk/3                     vouch for a model that you trained
     gatehouse ship staging --model credit-risk/3                 request a model from MLflow
 
     gatehouse deploy production -- ./deploy.sh                   deploy with your own command
@@ -143,6 +144,8 @@ def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         args.program = words[words.index("--") + 1 :]
         if not args.program:
             parser.error("the deployment command must follow --")
+    if args.command == "register" and not (args.references or args.model):
+        parser.error("register needs an image or a file, or --model NAME/N")
     for name, value in vars(args).items():
         if value is None:
             setattr(args, name, "")

@@ -20,6 +20,14 @@ def import_model(
     client: ApiClient, name: str, number: str, args: argparse.Namespace
 ) -> dict[str, Any]:
     """Have the model synced, wait for the version's import, and return its artifact version."""
+    status = wait_for_import(client, name, number, args)
+    return dict(client.get(f"artifact-versions/{status['artifact_version']}/"))
+
+
+def wait_for_import(
+    client: ApiClient, name: str, number: str, args: argparse.Namespace, *, needs_files: bool = True
+) -> Any:
+    """Have the model synced, and return the import's status. Its files are read once its run ends."""
     path = f"{client.project_path}model-import/"
     try:
         status = client.post(path, {"model": name, "version": int(number)})
@@ -34,6 +42,8 @@ def import_model(
     deadline = time.monotonic() + getattr(args, "timeout", IMPORT_TIMEOUT_SECONDS)
     shown, delay = "", 0.2
     while status["state"] == "pending":
+        if status["model_version"] and not needs_files:
+            return status
         if time.monotonic() >= deadline:
             # Not "pending", which pipelines take to mean that a request awaits approval.
             raise CommandError(
@@ -51,7 +61,7 @@ def import_model(
         raise CommandError(
             EXIT_USAGE if status["state"] == "missing" else EXIT_UNKNOWN, status["message"]
         )
-    return dict(client.get(f"artifact-versions/{status['artifact_version']}/"))
+    return status
 
 
 def list_imported_models(client: ApiClient, **filters: str) -> list[dict[str, Any]]:

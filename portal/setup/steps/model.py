@@ -1,11 +1,13 @@
 """Setup step: a model's quality gate, inventory record, trainers, bindings and automatic requests."""
 
 import copy
+import json
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any, Final
 
 from django import forms
+from django.conf import settings
 from django.urls import reverse
 from django.utils.text import capfirst
 
@@ -28,6 +30,12 @@ from releases.actions.model_subscriptions import set_model_subscription
 from releases.policy.editors import describe_editors
 
 MAX_LISTED_MODELS: Final = 20
+_TRAINING_LINE_HELP: Final = (
+    "A name in the registry proves nothing, so two people review an automatic request unless someone "
+    "vouches for the version. End the training script with this line, where “version” is the new "
+    "version's number. It needs the Gatehouse CLI, and the trainer's or the job's token in "
+    "GATEHOUSE_TOKEN, with the scopes read, artifacts and releases."
+)
 Write = Callable[..., object]
 
 
@@ -71,13 +79,17 @@ class ModelStep(SetupStep):
                 "The project uses only shared policies. To choose its own metric, select a model "
                 f"preset in the Policy step, or ask {describe_editors()} to."
             )
+        code = ""
         if selected in state.configured_models:
             links += _link_unbound_targets(state, selected)
+            messages.append(_TRAINING_LINE_HELP)
+            code = _build_training_line(state, selected)
         return StepProgress(
             bool(state.configured_models),
             messages,
             links=links,
             is_optional=state.has_deployments and not state.configured_models,
+            code=code,
         )
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
@@ -166,9 +178,17 @@ def _describe_model(state: SetupState, model: RegisteredModel) -> Iterator[str]:
         event = (
             "they accept the invitation"
             if state.find_assignee(TRAINER, author.value)
-            else "the name is matched to an account"
+            else f"someone vouches for {author.version} on its page"
         )
         yield f"The trainer {author.value} counts as an unknown author until {event}."
+
+
+def _build_training_line(state: SetupState, model: RegisteredModel) -> str:
+    """Return a Python statement. ``version`` stands for the number that the registry assigned."""
+    options = ["--url", settings.PUBLIC_URL.rstrip("/"), "--project", state.project.slug]
+    words = ", ".join(map(json.dumps, ["gatehouse", "register", *options, "--model"]))
+    reference = json.dumps(f"{model.name}/", ensure_ascii=False)
+    return f"import subprocess; subprocess.run([{words}, {reference} + str(version)], check=True)"
 
 
 def _link_unbound_targets(state: SetupState, model: RegisteredModel) -> Iterator[tuple[str, str]]:

@@ -11,11 +11,11 @@ if TYPE_CHECKING:
 
 
 def find_author_gaps(context: "ChangeContext") -> Iterator[str]:
-    """Yield a message for each. They count only in a protected environment that has approval rules."""
-    if not context.environment.protected or context.restored or context.change_request.imported:
+    """Yield a message for each."""
+    if not counts_author_gaps(context):
         return
-    if not (context.effective.policy and context.effective.policy.approvals):
-        return
+    for record in context.models.unvouched:
+        yield f"{record} has no voucher, and a name in its registry proves nothing"
     if gap := context.values_history.gap:
         yield gap
     for version in context.history.contradicted:
@@ -25,6 +25,13 @@ def find_author_gaps(context: "ChangeContext") -> Iterator[str]:
         )
     if context.kind == ChangeKind.PROMOTION and _removes_commits(context):
         yield "this promotion removes deployed commits, and no commit shows who decided that"
+
+
+def counts_author_gaps(context: "ChangeContext") -> bool:
+    """They count only in a protected environment that has approval rules."""
+    if not context.environment.protected or context.restored or context.change_request.imported:
+        return False
+    return bool(context.effective.policy and context.effective.policy.approvals)
 
 
 def _removes_commits(context: "ChangeContext") -> bool:

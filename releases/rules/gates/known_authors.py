@@ -1,6 +1,8 @@
 """The built-in gate for unknown authors."""
 
 from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
 
 from releases.contents.authorship import ReleaseAuthors
 from releases.context.change import ChangeContext
@@ -10,6 +12,8 @@ from releases.policy.document import Policy, UnknownAuthorsAction
 from releases.reasons import Blocker
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.states import GateVerdict
+
+_VOUCH_HINT: Final = "The person or job that produced the version can vouch for it."
 
 
 def check_known_authors(context: ChangeContext, policy: Policy) -> GateFinding:
@@ -32,16 +36,28 @@ def resolve_unknown_authors(
     elif not finding.is_passing and policy.unknown_authors is UnknownAuthorsAction.SECOND_APPROVER:
         message = _describe_unknown(authors, needs_two_people=True)
         outcome, needs_two_people = GateOutcome(GateVerdict.WARN, message), True
-    if context.people.author_gaps:
+    if context.people.author_gaps and not _was_approved_without_voucher(context):
         needs_two_people = policy.unknown_authors is not UnknownAuthorsAction.ALLOW
         outcome = _add_gaps(context, outcome, needs_two_people=needs_two_people)
     elif outcome.outcome == GateVerdict.PASS and _has_verdict(approved, GateVerdict.WARN):
         # The verdict is part of the statement, and good news must not invalidate an approval.
         message = f"An author was unknown at the first approval. {outcome.message}"
         outcome = GateOutcome(GateVerdict.WARN, message)
-    return [
-        row._replace(outcome=outcome) if row is finding else row for row in findings
-    ], needs_two_people
+    resolved = _suggest_voucher(context, finding._replace(outcome=outcome))
+    return [resolved if row is finding else row for row in findings], needs_two_people
+
+
+def _was_approved_without_voucher(context: ChangeContext) -> bool:
+    """A missing voucher always warns, so a pass was approved before an upgrade or the protection."""
+    is_only_gap = len(context.people.author_gaps) == len(context.models.unvouched)
+    return is_only_gap and _has_verdict(context.approved_statement, GateVerdict.PASS)
+
+
+def _suggest_voucher(context: ChangeContext, finding: GateFinding) -> GateFinding:
+    if not context.models.unvouched:
+        return finding
+    outcome = replace(finding.outcome, satisfied_by=_VOUCH_HINT)
+    return finding._replace(outcome=outcome).with_params(unvouched=context.models.unvouched[0].pk)
 
 
 def _get_authors(context: ChangeContext) -> ReleaseAuthors:

@@ -3,6 +3,7 @@
 from deployments.runner.model_metrics import enqueue_metric_refreshes, refresh_due_metrics
 from deployments.runner.model_plots import import_due_plots
 from models_registry.actions.create_registry import RegistrySpec, create_registry
+from models_registry.actions.vouch import vouch_for_version
 from models_registry.models import ModelVersion
 from tests.models_registry.scenario import MLMODEL, RegistryScenario
 from tests.releases.team import Team
@@ -32,7 +33,7 @@ class ModelTeam(Team):
         writer.model(name)
 
     def train(self, accuracy=None, dataset=HOLDOUT):
-        """Log, register and import a model."""
+        """Log, register, import and vouch for a model."""
         run_id = self.writer.run(user="cai@example.com")
         model_id = self.writer.logged_model(run_id)
         if accuracy is not None:
@@ -42,6 +43,7 @@ class ModelTeam(Team):
         )
         number = self.writer.version(self.name, source=f"models:/{model_id}", run_id=run_id)
         self.mlflow.sync()
+        vouch_for_version(self.mlflow.version(self.name, number), by=self.cai)
         return self.mlflow.version(self.name, number)
 
     def evaluate(self, version, value, dataset=HOLDOUT, key="accuracy"):

@@ -15,6 +15,7 @@ from models_registry.models import AliasOrder, DigestBasis, Finding
 from releases.actions.add_quarantine import add_quarantine
 from tests import factories
 from tests.models_registry.registries.scenario import add_registry, check, finish_deployment
+from tests.releases.team import Team
 from tests.support.aws import REGION, SECRET, aws_error
 from tests.support.erasure_events import record_pruned
 
@@ -168,6 +169,29 @@ def test_session_name_leaves_an_unknown_author_unless_its_role_is_trusted(
         {"email": "anna@example.com"},
         *({"mlflow": f"sagemaker:{role}"} for role in roles),
     ]
+
+
+@pytest.mark.parametrize(
+    ("caller", "needs_voucher"),
+    [
+        ("iam::123456789012:user/ben@example.com", False),
+        ("iam::123456789012:user/pipeline", True),
+        ("sts::123456789012:assumed-role/Shared/ben@example.com", True),
+    ],
+)
+def test_only_an_authenticated_person_replaces_a_voucher(db, account, aws, caller, needs_voucher):
+    from moto.sagemaker.models import sagemaker_backends  # noqa: PLC0415 -- slow to load
+
+    team = Team(2, protected=False, roles=[("oskar", "project-admin")], gates=[])
+    for user, name in ((team.ci, "pipeline"), (team.ben, "role/Shared")):
+        add_identity(user, kind="mlflow", value=f"sagemaker:{name}", by=team.admin)
+    for package in sagemaker_backends["123456789012"][REGION].model_packages.values():
+        package.created_by = {"IamIdentity": {"Arn": f"arn:aws:{caller}"}}
+    registry = add_registry(team.project, "sagemaker", f"{aws.url}/{REGION}", SECRET)
+    registry.sync()
+    team.protect()
+    [rule] = team.request(registry.version("churn").artifact_version).rules
+    assert bool(rule.get("needs_two_people")) == needs_voucher
 
 
 def test_denied_approval_is_reported(model_project, account, aws):

@@ -192,6 +192,7 @@ PROJECT_WRITES = {
     "model_registries_change": ("PATCH", "model-registries/{registry}/", {"name_pattern": "a*"}),
     "model_registries_sync": ("POST", "model-registries/{registry}/sync/", None),
     "model_versions_refresh": ("POST", "model-versions/{model_version}/refresh/", None),
+    "model_versions_vouch": ("POST", "model-versions/{model_version}/vouchers/", {}),
     "model_findings_settle": ("POST", "model-findings/{finding}/settle/", {"comment": "known"}),
     "environments_roll_back": (
         "POST",

@@ -16,7 +16,8 @@ from catalog.protection.errors import ApprovalRequired
 from deployments.runner.deploy import run_deployment
 from deployments.runner.model_metrics import refresh_due_metrics
 from deployments.targets.connection_test import run_pending_test
-from models_registry.models import RegisteredModel, Registry
+from models_registry.actions.vouch import vouch_for_version
+from models_registry.models import ModelVersion, RegisteredModel, Registry
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
 from releases.actions.approve import approve
@@ -338,14 +339,26 @@ def test_newer_version_supersedes_request_and_is_champion_in_replay(wizard):
     assert "accuracy is 0.915, loans 2 has 0.92" in case.why
 
 
-def test_version_passes_through_staging_without_a_person(start):
+def test_wizard_gives_the_line_for_the_training_script(wizard):
+    steps = wizard.client.get("/projects/loans/set-up/").context["steps"]
+    [code] = [row["standing"].code for row in steps if row["step"].name == "model"]
+    assert '"--project", "loans", "--model", "loans/" + str(version)]' in code
+    compile(code, "train.py", "exec")
+
+
+def test_version_passes_through_staging_and_needs_a_voucher_for_one_approval(start):
     wizard = start(names="staging, production")
     wizard.submit("people", **TEAM)
     wizard.submit("model", **ANSWERS, **{"trainer:dk": "dana@example.com"})
-    join(wizard)
+    dana = join(wizard)
     wizard.protect()
     wizard.run_workers()
     run_deployment(wizard.project.change_requests.get().number, worker="test")
     wizard.run_workers()
     deploy_newest(wizard)
-    assert wizard.project.change_requests.get(environment=wizard.production).state == "deployed"
+    requests = wizard.project.change_requests.filter(environment=wizard.production)
+    assert requests.get().state == "awaiting_approval"
+    vouch_for_version(ModelVersion.objects.get(), by=dana)
+    wizard.run_workers()
+    run_deployment(requests.get().number, worker="test")
+    assert requests.get().state == "deployed"

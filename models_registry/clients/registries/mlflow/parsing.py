@@ -145,6 +145,7 @@ def parse_run(row: Mapping[str, Any]) -> RemoteRun:
         began_at=parse_epoch_millis(info.get("start_time")),
         ended_at=parse_epoch_millis(info.get("end_time")),
         user=tags.get("mlflow.user") or to_text(info.get("user_id")),
+        original_user=to_text(info.get("user_id")),
         tags=tags,
         parameters=parse_key_values(logged, "params"),
         metrics=[parse_metric(metric) for metric in get_object_list(logged, "metrics")],

@@ -20,6 +20,7 @@ class SageMaker(RegistryKind):
     url_help = "The region's endpoint, such as https://api.sagemaker.eu-central-1.amazonaws.com."
     credentials_help = "an access key as ACCESS_KEY_ID:SECRET_ACCESS_KEY"
     needs_credentials = True
+    authenticates_creator = True
     approved_stage = "Approved"
 
     def validate(self, registry: Registry) -> None:
