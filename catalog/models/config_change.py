@@ -101,6 +101,8 @@ class ConfigChange(models.Model):
     """The permission that qualifies a reviewer."""
     subject_ids = ArrayField(models.BigIntegerField(), default=list)
     """Users whom the change is about. They cannot approve it."""
+    consenting_ids = ArrayField(models.BigIntegerField(), default=list, db_default=[])
+    """Users whose consent makes them the second person, even as a subject or without the permission."""
     author_ids = ArrayField(models.BigIntegerField(), default=list)
     """The proposer and the users who counted as the same person when it was proposed."""
     notified_ids = ArrayField(models.BigIntegerField(), default=list)

@@ -25,6 +25,7 @@ from catalog.permissions import (
     Permission,
     ReservedPermission,
     get_permitted_environment_ids,
+    has_permission,
 )
 from catalog.protection.review import require_second_approver
 from catalog.protection.rules import load_rule_source
@@ -97,6 +98,7 @@ def review_role_grant(
     details: Mapping[str, Any],
     grantees: Iterable[User],
     also_affects: Iterable[Environment] = (),
+    consenting: Iterable[User] = (),
 ) -> bool:
     """Require a second person if the saved membership gives control over a protected environment.
 
@@ -117,6 +119,7 @@ def review_role_grant(
             project=membership.project,
             environments=affected,
             subjects=grantees,
+            consenting=consenting,
         )
     return bool(affected)
 
@@ -125,9 +128,16 @@ def review_delegate(delegation: Deputy) -> None:
     """Require a second person if the delegate gains control over a protected environment.
 
     Whichever role is delegated, a delegate can act for an approver whom a rule names in person or by team.
+    The absent person and someone who manages members are two people, whichever of them proposes it.
     """
     absence, membership = delegation.absence, delegation.stands_for
     approves_in = get_permitted_environment_ids(absence.person, Permission.APPROVE_CHANGE)
+    consenting = [absence.person]
+    if delegation.named_by_id == absence.person_id:
+        is_manager = has_permission(
+            delegation.person, Permission.MANAGE_MEMBERS, membership.project
+        )
+        consenting = [delegation.person] if is_manager else []
     review_role_grant(
         membership,
         summary=f"Name a delegate for the role {membership.role.slug} in {membership.project.slug}",
@@ -139,6 +149,7 @@ def review_delegate(delegation: Deputy) -> None:
         },
         grantees=[delegation.person, absence.person],
         also_affects=membership.project.environments.protected().filter(pk__in=approves_in),
+        consenting=consenting,
     )
 
 

@@ -33,7 +33,7 @@ from catalog.protection.closing import close_config_change
 from catalog.protection.diff import build_diff
 from catalog.protection.errors import ApprovalRequired, ConfigChangeOutdated
 from catalog.protection.proposal_context import get_proposal_context
-from catalog.protection.reviewers import find_authors, find_reviewers
+from catalog.protection.reviewers import find_authors, find_controllers, find_reviewers
 from common.plugins import load_app_modules, load_modules
 
 P = ParamSpec("P")
@@ -52,6 +52,7 @@ class _ReviewNeeded(Exception):
 class _Replay:
     change_id: int
     fingerprint: str
+    consenting_ids: list[int]
     matched: bool = False
 
 
@@ -98,7 +99,7 @@ def reviewed_actions() -> Mapping[str, Callable[..., Any]]:
     return _actions
 
 
-def require_second_approver(
+def require_second_approver(  # noqa: PLR0913 -- one argument per part of the proposal
     *,
     summary: str,
     before: Mapping[str, Any],
@@ -107,6 +108,7 @@ def require_second_approver(
     project: Project | None = None,
     environments: Iterable[Environment] = (),
     subjects: Iterable[User] = (),
+    consenting: Iterable[User] = (),
     details: tuple[Project, Mapping[str, Any], Mapping[str, Any]] | None = None,
 ) -> None:
     """Return only if a second person approved exactly this change. Call it at most once per action.
@@ -119,6 +121,7 @@ def require_second_approver(
         project: the project whose members can see the change; None if it is organization-wide.
         environments: the protected environments that it affects.
         subjects: the users who gain from the change or whose data appears in the diff.
+        consenting: the users who can be the second person in any case, unless they proposed it.
         details: a project, and further states before and after that only its members can see.
 
     Raises:
@@ -133,8 +136,11 @@ def require_second_approver(
         diff += restricted
     serialized = json.dumps(state, sort_keys=True, default=str)
     fingerprint = hashlib.sha256(serialized.encode()).hexdigest()
+    consenting_ids = {user.pk for user in consenting}
     if replay := _replay.get():
-        if replay.fingerprint != fingerprint:
+        if replay.fingerprint != fingerprint or not consenting_ids.issuperset(
+            replay.consenting_ids
+        ):
             raise ConfigChangeOutdated(_STATE_CHANGED)
         replay.matched = True
         return
@@ -145,6 +151,7 @@ def require_second_approver(
         fingerprint=fingerprint,
         permission=permission.value,
         subject_ids=sorted({user.pk for user in subjects}),
+        consenting_ids=sorted(consenting_ids),
     )
     raise _ReviewNeeded(change, affected)
 
@@ -168,6 +175,10 @@ def save_proposal(change: ConfigChange, environments: list[Environment]) -> Conf
     """Store a new configuration change in the caller's transaction, and notify its reviewers."""
     change.review = get_proposal_context().review
     change.author_ids = sorted(find_authors(change.proposed_by))
+    if change.consenting_ids:
+        change.consenting_ids = sorted(
+            {*change.consenting_ids} - find_controllers(change.proposed_by)
+        )
     change.save(force_insert=True)
     change.environments.set(environments)
     change.notified_ids = [user.pk for user in find_reviewers(change)]
@@ -214,7 +225,7 @@ def replay_action(change: ConfigChange) -> int | None:
         args, kwargs = decode(change.arguments)
     except (LookupError, ObjectDoesNotExist):
         raise ConfigChangeOutdated(_STATE_CHANGED) from None
-    replay = _Replay(change.pk, change.fingerprint)
+    replay = _Replay(change.pk, change.fingerprint, change.consenting_ids)
     token = _replay.set(replay)
     origin = get_request_origin()
     try:

@@ -69,7 +69,8 @@ _IS_QUALIFIED: Final = f"""(
 
 REVIEWABLE_CHANGES_SQL: Final = f"""
     SELECT change.* FROM catalog_configchange change
-    WHERE change.state = 'pending' AND %(caller)s <> ALL(change.subject_ids) AND (
+    WHERE change.state = 'pending' AND (
+        %(caller)s = ANY(change.consenting_ids) OR %(caller)s <> ALL(change.subject_ids) AND (
         SELECT bool_or(is_member AND NOT is_approved) OR bool_or(is_member) AND bool_and(is_approved)
         FROM ({_GROUPS}) AS needed, LATERAL (
             SELECT count(*) FILTER (WHERE person.id = %(caller)s) > 0 AS is_member,
@@ -80,6 +81,6 @@ REVIEWABLE_CHANGES_SQL: Final = f"""
               AND NOT {_with_principals("ARRAY[person.id]")}
                    && {_with_principals("change.author_ids || change.proposed_by_id")}
         ) AS members
-    )
+    ))
 """  # noqa: S608 -- composed of constants
 """Selects the changes that ``%(caller)s`` can approve. The caller also checks the project's visibility."""

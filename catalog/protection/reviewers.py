@@ -28,13 +28,18 @@ from catalog.permissions import PROJECT_PERMISSIONS, GlobalPermission, Permissio
 
 def find_authors(proposer: User) -> set[int]:
     """Return the proposer, the users who control the credentials in use, and their delegates."""
+    return _with_delegations(find_controllers(proposer))
+
+
+def find_controllers(proposer: User) -> set[int]:
+    """Return the proposer, and the users who control the credentials in use."""
     authors = {proposer.pk, *find_issuers(proposer.confirmation_ids).values()}
     if get_request_origin().token is not None or not proposer.is_person:
         authors.update(ApiToken.objects.filter(user=proposer).values_list("created_by", flat=True))
         authors.update(
             ServiceAccount.objects.filter(user=proposer).values_list("created_by", flat=True)
         )
-    return _with_delegations(authors)
+    return authors
 
 
 def _with_delegations(user_ids: set[int], delegations: Delegations | None = None) -> set[int]:
@@ -46,7 +51,8 @@ def _with_delegations(user_ids: set[int], delegations: Delegations | None = None
 
 
 def _current_authors(change: ConfigChange) -> set[int]:
-    return _with_delegations({change.proposed_by_id, *change.author_ids})
+    authors = _with_delegations({change.proposed_by_id, *change.author_ids})
+    return authors.difference(change.consenting_ids)
 
 
 def find_qualified_users(change: ConfigChange) -> QuerySet[User]:
@@ -83,7 +89,7 @@ def _find_qualified(change: ConfigChange, environments: list[Environment]) -> Qu
     """
     codename = change.permission.partition(".")[2]
     project_grants = ProjectUserObjectPermission.objects.filter(content_object=change.project_id)
-    qualified = Q(is_superuser=True)
+    qualified = Q(is_superuser=True) | Q(pk__in=change.consenting_ids)
     if change.permission in PROJECT_PERMISSIONS:
         qualified |= Q(pk__in=project_grants.with_permission(codename).values("user"))
     elif change.permission in set(GlobalPermission):
@@ -122,7 +128,7 @@ def _has_in_all(permission: Permission, environment_ids: list[int]) -> Q:
 
 def find_excluded_ids(change: ConfigChange) -> set[int]:
     """Return the users who cannot approve the change, whatever their permissions."""
-    return {*_current_authors(change), *change.subject_ids}
+    return {*_current_authors(change), *change.subject_ids}.difference(change.consenting_ids)
 
 
 def find_reviewers(change: ConfigChange) -> QuerySet[User]:
@@ -191,7 +197,7 @@ def get_approval_denial(change: ConfigChange, user: User) -> str:
             "You count as the same person as the proposer, because of a delegation or because you "
             "control the proposer's credentials. Another person must approve this change."
         )
-    if user.pk in change.subject_ids:
+    if user.pk in change.subject_ids and user.pk not in change.consenting_ids:
         return "This change affects your own access, so another person must approve it."
     if _may_be_impersonated(change, user):
         return (

@@ -63,7 +63,7 @@ def _describe_unseen_claim(request: ChangeRequest, matches: Sequence[ArtifactVer
     if {claim.version for claim in claims} != set(matches):
         return ""
     policy = get_evaluated_policy(request)
-    if policy is None or not policy.approvals:
+    if policy is None or not policy.has_approval_rules:
         return ""
     return (
         f"Only {claims[0].version} names commit {claims[0].version.commit[:12]}, but it was registered "

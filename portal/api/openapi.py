@@ -132,7 +132,11 @@ APPROVAL_REQUIRED_RESPONSE: Final = {
             "schema": {
                 "type": "object",
                 "required": ["config_change", "detail"],
-                "properties": {"config_change": {"type": "integer"}, "detail": {"type": "string"}},
+                "properties": {
+                    "config_change": {"type": "integer"},
+                    "detail": {"type": "string"},
+                    "warnings": {"type": "array", "items": {"type": "string"}},
+                },
             }
         }
     },

@@ -284,7 +284,6 @@ def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, Appro
     names = [entry["username"] for entry in _get_reviewers(rule)]
     approvals = [valid_approvals[name] for name in names if name in valid_approvals]
     given, required = count_reviews([rule])
-    sole_author = {entry["username"] for entry in rule.get("sole_author", ())}
     return RuleRow(
         name=rule["title"],
         required=required,
@@ -295,7 +294,6 @@ def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, Appro
         eligible=[
             _format_approver(entry)
             for entry in sorted(rule["eligible"], key=lambda entry: "away_until" in entry)
-            if entry["username"] not in sole_author
         ],
         signatures=approvals,
         excluded=[

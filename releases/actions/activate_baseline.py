@@ -15,7 +15,11 @@ from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import InvalidPolicy
 from releases.models import BaselinePolicy, Policy, PolicyVersion
-from releases.policy.baselines.effective import EffectivePolicy, get_effective_policies
+from releases.policy.baselines.effective import (
+    EffectivePolicy,
+    get_effective_policies,
+    parse_baseline,
+)
 from releases.policy.baselines.proposal import build_baseline_proposal, describe_baseline_state
 from releases.protection.policy_strictness import is_at_least_as_strict
 
@@ -29,6 +33,7 @@ def activate_baseline(
     risk_tiers: Collection[str] | None = None,
     projects: Sequence[Project] | None = None,
     require_protection: bool | None = None,
+    only_matching_rules: bool | None = None,
     by: User,
 ) -> BaselinePolicy:
     """Apply the version to every environment in scope, and re-evaluate their open change requests.
@@ -51,6 +56,7 @@ def activate_baseline(
         risk_tiers=risk_tiers,
         projects=projects,
         require_protection=require_protection,
+        only_matching_rules=only_matching_rules,
         by=by,
     )
     current, baseline = proposal.current, proposal.proposed
@@ -77,6 +83,7 @@ def activate_baseline(
         risk_tiers=baseline.risk_tiers,
         project_ids=baseline.project_ids,
         require_protection=baseline.require_protection,
+        only_matching_rules=baseline.only_matching_rules,
     )
     return baseline
 
@@ -84,10 +91,7 @@ def activate_baseline(
 def _review_if_weaker(current: BaselinePolicy | None, new: BaselinePolicy) -> None:
     weakened = _find_weakened_environments(new)
     if current is not None:
-        keeps_rules = is_at_least_as_strict(
-            EffectivePolicy.of(new.policy_version, ()),
-            EffectivePolicy.of(current.policy_version, ()),
-        ) and (new.require_protection or not current.require_protection)
+        keeps_rules = _keeps_rules(new, current)
         if keeps_rules and new.selector.includes(current.selector) and not weakened:
             return
         covered = current.selector.environments().in_use()
@@ -103,14 +107,27 @@ def _review_if_weaker(current: BaselinePolicy | None, new: BaselinePolicy) -> No
     )
 
 
+def _keeps_rules(new: BaselinePolicy, current: BaselinePolicy) -> bool:
+    if current.require_protection and not new.require_protection:
+        return False
+    if new.only_matching_rules and not current.only_matching_rules:
+        return False
+    return is_at_least_as_strict(_as_only_policy(new), _as_only_policy(current))
+
+
+def _as_only_policy(baseline: BaselinePolicy) -> EffectivePolicy:
+    document = baseline.policy_version.document
+    return EffectivePolicy(parse_baseline(document, is_limited=baseline.only_matching_rules), {})
+
+
 def _find_weakened_environments(baseline: BaselinePolicy) -> list[Environment]:
     """Even a stricter baseline can weaken one: its rules merge with others, and it replaces defaults."""
     protected = list(baseline.selector.environments().protected().select_related("project"))
     policies = get_effective_policies(protected)
-
-    def is_weakened(old: EffectivePolicy) -> bool:
-        others = [row for row in old.baseline_versions if row.policy_id != baseline.policy_id]
-        new = EffectivePolicy.of(old.version, [*others, baseline.policy_version])
-        return not is_at_least_as_strict(new, old)
-
-    return [environment for environment in protected if is_weakened(policies[environment.pk])]
+    return [
+        environment
+        for environment in protected
+        if not is_at_least_as_strict(
+            policies[environment.pk].with_baseline(baseline), policies[environment.pk]
+        )
+    ]

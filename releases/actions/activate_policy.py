@@ -56,7 +56,7 @@ def activate_policy(
         return current
     before = get_effective_policy(locked)
     is_stricter = is_at_least_as_strict(
-        EffectivePolicy.of(policy_version, before.baseline_versions), before
+        EffectivePolicy.of(policy_version, before.baseline_versions, before.limited), before
     )
     if locked.protected and not is_stricter:
         _require_review(locked, current.policy_version if current else None, policy_version)

@@ -21,7 +21,9 @@ from catalog.models.project import RiskTier, Tier
 from catalog.permissions import GlobalPermission, require_global_permission
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
+from releases.api.activation_warnings import WARNINGS_HELP, add_warnings_to_proposal
 from releases.api.policies import find_version
+from releases.approvals.blocking_authors import get_baseline_warnings
 from releases.models import BaselinePolicy
 from releases.policy.baselines.proposal import build_baseline_proposal
 from releases.policy.baselines.scope import BaselineVisibility
@@ -46,8 +48,15 @@ class BaselineSerializer(serializers.Serializer[Any]):
         help_text="How many more projects it names that you cannot see.",
     )
     require_protection = serializers.BooleanField()
+    only_matching_rules = serializers.BooleanField()
     activated_by = serializers.CharField(source="activated_by.username")
     activated_at = serializers.DateTimeField()
+
+
+class ActivatedBaselineSerializer(BaselineSerializer):
+    """The baseline that is now active."""
+
+    warnings = serializers.ListField(child=serializers.CharField(), help_text=WARNINGS_HELP)
 
 
 class BaselineSettingsSerializer(StrictSerializer):
@@ -68,6 +77,11 @@ class BaselineSettingsSerializer(StrictSerializer):
     )
     require_protection = serializers.BooleanField(
         required=False, help_text="Protect every environment in scope."
+    )
+    only_matching_rules = serializers.BooleanField(
+        required=False,
+        help_text="Apply a rule with `when` only if it matches, and leave cross review to each project. "
+        "If omitted, it is off for a new baseline, and an active one keeps its value.",
     )
 
 
@@ -104,6 +118,7 @@ class BaselineReplaySerializer(serializers.Serializer[Any]):
     hidden = serializers.IntegerField(help_text="Environments in scope that you cannot see.")
     skipped = serializers.IntegerField(help_text="Environments left out because of the size limit.")
     results = ReplayedEnvironmentSerializer(many=True)
+    warnings = serializers.ListField(child=serializers.CharField(), help_text=WARNINGS_HELP)
 
 
 class BaselinesView(BaseApiView):
@@ -130,7 +145,7 @@ class BaselinesView(BaseApiView):
         "Activate a baseline policy, or roll out a new version of one",
         name="baseline_policies_activate",
         body=NewBaselineSerializer,
-        response=BaselineSerializer,
+        response=ActivatedBaselineSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
@@ -139,9 +154,12 @@ class BaselinesView(BaseApiView):
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         params = _resolve_projects(self.validate_body(NewBaselineSerializer), self.caller)
         version = find_version(params.pop("policy"), params.pop("version"), self.caller)
-        baseline = activate_baseline(version, **params, by=self.caller)
+        proposed = build_baseline_proposal(version, **params, by=self.caller).proposed
+        warnings = get_baseline_warnings(proposed, self.caller)
+        with add_warnings_to_proposal(warnings):
+            baseline = activate_baseline(version, **params, by=self.caller)
         visible = BaselineVisibility(self.caller).annotate(baseline)
-        return Response(BaselineSerializer(visible).data, status=201)
+        return Response({**BaselineSerializer(visible).data, "warnings": warnings}, status=201)
 
 
 class BaselineView(BaseApiView):

@@ -271,6 +271,10 @@ class RuleSerializer(serializers.Serializer[Any]):
         help_text="Whether an unknown author makes the change need two people. This and the following "
         "fields are present only if it does, or if an author may approve.",
     )
+    accepts_any_approver = serializers.BooleanField(
+        required=False,
+        help_text="Whether the rule has too few members, so that any approver can be the additional person.",
+    )
     reviews_given = serializers.IntegerField(
         required=False,
         help_text="How many people have approved or endorsed. Show it instead of `given`.",

@@ -19,6 +19,8 @@ from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
+from releases.api.activation_warnings import WARNINGS_HELP, add_warnings_to_proposal
+from releases.approvals.blocking_authors import get_policy_warnings
 from releases.models import Policy, PolicyActivation, PolicyVersion
 
 
@@ -62,6 +64,12 @@ class ActivationSerializer(serializers.Serializer[Any]):
     digest = serializers.CharField(source="policy_version.digest")
     activated_by = serializers.CharField(source="activated_by.username")
     activated_at = serializers.DateTimeField()
+
+
+class NewActivationSerializer(ActivationSerializer):
+    """The policy that is now active."""
+
+    warnings = serializers.ListField(child=serializers.CharField(), help_text=WARNINGS_HELP)
 
 
 class NewPolicySerializer(StrictSerializer):
@@ -232,7 +240,7 @@ class EnvironmentPolicyView(BaseApiView):
         "Activate a policy version in an environment",
         name="environment_policy_activate",
         body=PolicyReferenceSerializer,
-        response=ActivationSerializer,
+        response=NewActivationSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
@@ -240,9 +248,10 @@ class EnvironmentPolicyView(BaseApiView):
         environment = self.get_environment(slug, name)
         params = self.validate_body(PolicyReferenceSerializer)
         version = find_version(params["policy"], params["version"], self.caller)
-        return Response(
-            ActivationSerializer(activate_policy(environment, version, by=self.caller)).data
-        )
+        warnings = get_policy_warnings(environment, version)
+        with add_warnings_to_proposal(warnings):
+            activation = activate_policy(environment, version, by=self.caller)
+        return Response({**ActivationSerializer(activation).data, "warnings": warnings})
 
 
 def find_version(policy: str, number: int, user: User) -> PolicyVersion:

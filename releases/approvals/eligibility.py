@@ -43,6 +43,7 @@ class EligibleApprovers:
         count_once: pairs of users who act for the same person.
         endorsers: the excluded users who are involved themselves, and not only as delegates.
         authors: under cross review, each author who could approve → they and their delegates.
+        contributions: user ID → how the user is involved, even if they may approve.
     """
 
     people: Mapping[int, Approver]
@@ -53,6 +54,7 @@ class EligibleApprovers:
     count_once: frozenset[tuple[int, int]] = frozenset()
     endorsers: frozenset[int] = frozenset()
     authors: Mapping[int, frozenset[int]] = field(default_factory=dict)
+    contributions: Mapping[int, str] = field(default_factory=dict)
 
     def eligible(self, rule: str) -> frozenset[int]:
         """Return the users who may approve for the rule."""
@@ -77,7 +79,9 @@ class EligibleApprovers:
             for rule in rules
         ]
 
-    def start_review(self, policy: Policy, *, needs_two_people: bool) -> ReviewProgress:
+    def start_review(
+        self, policy: Policy, scopes: Mapping[str, frozenset[int]], *, needs_two_people: bool
+    ) -> ReviewProgress:
         """Return the progress of a change that nobody has approved or endorsed yet."""
         accepts_endorsements = policy.accepts_endorsements or needs_two_people
         endorsers = self.endorsers if accepts_endorsements else frozenset()
@@ -85,9 +89,20 @@ class EligibleApprovers:
             replace(rule, eligible=rule.eligible | (endorsers & self.holders[rule.name]))
             for rule in self.quorum_rules(policy.approvals)
         ]
-        everyone = {person for rule in rules for person in rule.eligible}
+        review = ReviewProgress(rules, endorsers, self.authors, needs_two_people, scopes=scopes)
+        # Conditions can leave a single approver, who cannot be two people.
+        if policy.cross_review or all(rule.reason for rule in policy.approvals):
+            barred = self.excluded.keys() - endorsers
+            review = review.with_substitutes(frozenset(self.people.keys() - barred))
+        everyone = review.everyone
         authors = {author: group for author, group in self.authors.items() if group & everyone}
-        return ReviewProgress(rules, endorsers & everyone, authors, needs_two_people)
+        return replace(review, endorsers=endorsers & everyone, authors=authors)
+
+    def with_substitutes(self, review: ReviewProgress) -> "EligibleApprovers":
+        """Return a copy in which the substitutes match the rules that need one."""
+        added = {rule.name: review.get_candidates(rule) for rule in review.rules}
+        holders = {name: ids.union(added.get(name, ())) for name, ids in self.holders.items()}
+        return replace(self, holders=holders)
 
 
 def find_approvers(
@@ -139,6 +154,11 @@ def find_approvers(
                 pk for pk in people if author in {pk, *delegations.principals_of(pk, times[pk])}
             )
             for author in sorted(involvement.cross_reviewers)
+        },
+        contributions={
+            person: reason
+            for person in people
+            if (reason := involvement.reason(person, times[person]))
         },
         roles={person: tuple(sorted(slugs)) for person, slugs in roles.items()},
         away={person: spans for person, spans in away.items() if person in people},

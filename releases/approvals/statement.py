@@ -66,7 +66,7 @@ def build_approval_statement(  # noqa: PLR0913 -- one argument per part of the s
         change_request, policies.version, gates, target
     ) | _serialize_removed_quarantines(bars)
     if policies.baseline_versions:
-        fields["baselines"] = [_serialize_policy(version) for version in policies.baseline_versions]
+        fields["baselines"] = _serialize_baselines(policies)
     if diff:
         fields["diff"] = dict(diff)
     if model_risk_tiers:
@@ -202,6 +202,16 @@ def get_gate_report_digests(gate: Mapping[str, Any]) -> list[str]:
     """
     newest = [gate["evidence"]] if gate["evidence"] else []
     return list(gate.get("reports", newest))
+
+
+def _serialize_baselines(policies: EffectivePolicy) -> list[dict[str, Any]]:
+    entries = []
+    for version in policies.baseline_versions:
+        entry = _serialize_policy(version) or {}
+        if version.policy.name in policies.limited:
+            entry["only_matching_rules"] = True
+        entries.append(entry)
+    return entries
 
 
 def _serialize_policy(policy_version: PolicyVersion | None) -> dict[str, Any] | None:

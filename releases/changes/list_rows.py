@@ -208,10 +208,11 @@ def describe_second_person(rule: Mapping[str, Any]) -> str:
         for group in ("unreviewed_authors", "can_confirm")
     )
     parts = [
-        f"{join_first(authors)} cannot be the only approver of their own commits."
-        if authors
-        else "",
+        f"{join_first(authors)} cannot be the only approver of their own work." if authors else "",
         "An author is unknown, so two people must review." if rule.get("needs_two_people") else "",
+        "A member of this rule must approve, and any other approver can be the additional person."
+        if rule.get("accepts_any_approver")
+        else "",
         f"{join_first(endorsers)} can endorse." if endorsers else "",
     ]
     return " ".join(filter(None, parts)) if rule["missing"] else ""

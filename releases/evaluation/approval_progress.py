@@ -5,6 +5,7 @@ from typing import Any
 
 from releases.approvals.members import Approver
 from releases.evaluation.result import ChangeRequestEvaluation
+from releases.policy.quorum import QuorumRule
 from releases.rules.approvals.explanations import get_exclusions
 
 
@@ -28,9 +29,10 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
         evaluation.approvers, evaluation.review, evaluation.unaccepted.needed_people
     )
     rules, unreviewed = [], evaluation.review.get_unreviewed_authors()
-    for progress in evaluation.quorum.rules:
+    for rule, progress in zip(evaluation.review.rules, evaluation.quorum.rules, strict=True):
         holders = sorted(
-            evaluation.approvers.holders[progress.name], key=lambda pk: people[pk].display_name
+            evaluation.approvers.holders[rule.name] - _get_unneeded_substitutes(evaluation, rule),
+            key=lambda pk: people[pk].display_name,
         )
         rules.append(
             {
@@ -53,7 +55,7 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
                 ],
                 **_serialize_second_person(
                     evaluation,
-                    progress.name,
+                    rule,
                     people,
                     holders,
                     unreviewed.get(progress.name, ()) if progress.missing else (),
@@ -63,9 +65,18 @@ def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[st
     return rules
 
 
+def _get_unneeded_substitutes(
+    evaluation: ChangeRequestEvaluation, rule: QuorumRule[int]
+) -> frozenset[int]:
+    review = evaluation.review
+    needed = review.get_needed_people() | evaluation.unaccepted.needed_people
+    others = review.get_candidates(rule) - rule.eligible
+    return others - needed - review.reviewers - review.endorsers
+
+
 def _serialize_second_person(
     evaluation: ChangeRequestEvaluation,
-    rule: str,
+    rule: QuorumRule[int],
     people: Mapping[int, Approver],
     holders: Sequence[int],
     unreviewed: Sequence[int],
@@ -76,17 +87,18 @@ def _serialize_second_person(
     waiting = [] if review.quorum.met else [pk for pk in holders if pk not in review.reviewers]
     endorsers = review.get_useful_endorsers().intersection(waiting)
     endorsers |= review.endorsers & evaluation.unaccepted.needed_people
+    endorsed = review.get_endorsements()[rule.name]
     groups = {
         "unreviewed_authors": [pk for pk in unreviewed if pk in people],
-        "sole_author": [pk for pk in holders if pk in review.get_sole_author()],
         "can_confirm": [pk for pk in holders if pk in endorsers],
-        "confirmed_by": [pk for pk in holders if pk in review.endorsers & review.reviewers],
+        "confirmed_by": [pk for pk in holders if pk in endorsed],
         "can_complete": [pk for pk in waiting if review.with_reviewers({pk}).quorum.met],
     }
     return {
-        "reviews_given": review.counts[rule][0],
-        "reviews_required": review.counts[rule][1],
+        "reviews_given": review.counts[rule.name][0],
+        "reviews_required": review.counts[rule.name][1],
         "needs_two_people": review.needs_two_people,
+        "accepts_any_approver": review.accepts_substitutes(rule),
         **{name: [_serialize_user(people[pk]) for pk in ids] for name, ids in groups.items()},
     }
 

@@ -40,12 +40,25 @@ class BaselineForm(forms.Form):
         widget=forms.CheckboxSelectMultiple,
         help_text="Select none to include all risk tiers.",
     )
+    only_matching_rules = forms.BooleanField(
+        required=False,
+        label="Apply only matching rules",
+        help_text="A rule with a condition applies only to the changes that it matches, and each project "
+        "decides about cross review.",
+    )
     require_protection = forms.BooleanField(
         required=False,
         help_text="Protects every environment in scope. Projects cannot turn this off.",
     )
 
-    field_order = ["policy_version", "tiers", "risk_tiers", "projects", "require_protection"]
+    field_order = [
+        "policy_version",
+        "only_matching_rules",
+        "tiers",
+        "risk_tiers",
+        "projects",
+        "require_protection",
+    ]
 
     def __init__(self, data: Any = None, *, user: User, **options: Any) -> None:
         super().__init__(data, **options)

@@ -28,6 +28,8 @@ class BaselinePolicy(models.Model):
     risk_tiers = ArrayField(models.CharField(max_length=10, choices=RiskTier), default=list)
     project_ids = ArrayField(models.BigIntegerField(), default=list)
     require_protection = models.BooleanField(default=False)
+    only_matching_rules = models.BooleanField(default=False, db_default=False)
+    """Whether conditional rules apply only if they match, and each project decides about cross review."""
     activated_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     activated_at = models.DateTimeField(auto_now_add=True)
     ended_at = models.DateTimeField(null=True, blank=True)

@@ -5,7 +5,7 @@ from typing import Any
 
 from common.text_lists import join_with_and
 from releases.models import ChangeKind, PolicyActivation
-from releases.policy.baselines.effective import EffectivePolicy
+from releases.policy.baselines.effective import EffectivePolicy, parse_baseline
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.descriptions import describe_condition
 
@@ -40,7 +40,10 @@ def parse_loaded_policies(
 ) -> EffectivePolicy:
     return EffectivePolicy(
         own=Policy.from_document(activation.policy_version.document) if activation else None,
-        baselines={row["name"]: Policy.from_document(row["document"]) for row in baselines},
+        baselines={
+            row["name"]: parse_baseline(row["document"], is_limited=row["only_matching_rules"])
+            for row in baselines
+        },
     )
 
 

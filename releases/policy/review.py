@@ -1,17 +1,18 @@
 """Decide whether someone other than its author has reviewed every part of a change.
 
-Under cross review, the approval rules must be met, and must still be met without each author in turn. That
-gives every commit the required approvals from other people, and lets two people who share a commit cover it.
-It needs no commit list, so missing or truncated lists change nothing.
+Under cross review, the approval rules must be met, and must still be met when each author in turn is left out
+of the rules that cover their work. That gives every commit the required approvals from other people, and lets
+two people who share a commit cover it.
 
-An endorsement takes the place of an author who is left out, and counts as a second person. It never counts
-toward a rule's own number of approvals.
+An endorsement takes the place of an author who is left out, and counts as a second person. So does any other
+approver, if the rules have too few members for that. Neither counts toward a rule's own number of approvals.
 """
 
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from typing import TypeAlias
 
 from releases.policy.quorum import (
     Quorum,
@@ -23,34 +24,42 @@ from releases.policy.quorum import (
     solve_quorum,
 )
 
+Rules: TypeAlias = Sequence[QuorumRule[int]]
+
 
 @dataclass(frozen=True)
 class ReviewProgress:
     """The approvals and endorsements of one change, and what they still lack.
 
     Attributes:
-        rules: with the users who may approve or endorse.
-        endorsers: those of them who may only endorse.
+        rules: with their members who may approve or endorse.
+        endorsers: the users who may only endorse.
         authors: under cross review, each author → the author and their delegates.
         needs_two_people: whether an author is unknown, and could be any one reviewer.
         reviewers: the users who have approved or endorsed.
+        scopes: rule name → the authors whose work it covers. Other rules cover every author's.
+        substitutes: the users who can be the additional person, if the rules have too few members.
+        understaffed: author → the names of the rules in which a substitute takes their place.
     """
 
-    rules: Sequence[QuorumRule[int]] = ()
+    rules: Rules = ()
     endorsers: frozenset[int] = frozenset()
     authors: Mapping[int, frozenset[int]] = field(default_factory=dict)
     needs_two_people: bool = False
     reviewers: frozenset[int] = frozenset()
+    scopes: Mapping[str, frozenset[int]] = field(default_factory=dict)
+    substitutes: frozenset[int] = frozenset()
+    understaffed: Mapping[int, frozenset[str]] = field(default_factory=dict)
 
     @cached_property
     def quorum(self) -> Quorum[int]:
         """The progress of each rule, for the part of the change that lacks most."""
-        own = solve_quorum(self._approval_rules, self.reviewers)
-        others = [self._solve_without(group) for group in self._reviewing_authors]
+        own = self._solve(self._approval_rules)
+        others = [self._solve(self._get_rules_for(author)) for author in self._reviewing_authors]
         assignment = dict(own.assignment)
         if others or self.needs_two_people:  # then approvals beyond a rule's count matter too
-            for rule in self._approval_rules:
-                assignment = dict.fromkeys(rule.eligible & self.reviewers, rule.name) | assignment
+            for name, people in self._assign_extra(self.reviewers - self.endorsers).items():
+                assignment = dict.fromkeys(people, name) | assignment
         missing = [
             max(rule.missing for rule in rows)
             for rows in zip(own.rules, *(row.rules for row in others), strict=True)
@@ -77,38 +86,82 @@ class ReviewProgress:
         """Whether each rule's own number of approvals may not be enough."""
         return self.needs_two_people or bool(self.authors)
 
+    @cached_property
+    def everyone(self) -> frozenset[int]:
+        """The users who may approve or endorse."""
+        return self.substitutes.union(*(rule.eligible for rule in self.rules))
+
     def with_reviewers(self, people: AbstractSet[int]) -> "ReviewProgress":
         return replace(self, reviewers=self.reviewers | people)
 
+    def with_substitutes(self, people: frozenset[int]) -> "ReviewProgress":
+        """Admit these users if the members cannot meet the rules without an author, or are one person."""
+        if not self.may_need_extra_reviewers or not check_quorum_feasibility(self._approval_rules):
+            return self
+        found = {author: self._find_understaffed_rules(author, people) for author in self.authors}
+        understaffed = {author: names for author, names in found.items() if names}
+        if understaffed or self.with_reviewers(self.everyone).lacks_second_person:
+            return replace(self, substitutes=people, understaffed=understaffed)
+        return self
+
     def for_one_approval(self, reviewers: frozenset[int]) -> "ReviewProgress":
         """Return the progress of a decision that one approver of any rule can make."""
-        rules = [replace(rule, required=1, eligible=self._everyone) for rule in self.rules[:1]]
-        return replace(self, rules=rules, reviewers=reviewers)
+        rules = [replace(rule, required=1, eligible=self.everyone) for rule in self.rules[:1]]
+        return ReviewProgress(rules, self.endorsers, self.authors, self.needs_two_people, reviewers)
+
+    def accepts_substitutes(self, rule: QuorumRule[int]) -> bool:
+        if self.understaffed:
+            return any(rule.name in names for names in self.understaffed.values())
+        return bool(self.substitutes) and rule == self.rules[0]
+
+    def get_candidates(self, rule: QuorumRule[int]) -> frozenset[int]:
+        """Return the rule's members, and the substitutes if it needs one."""
+        return rule.eligible | self.substitutes if self.accepts_substitutes(rule) else rule.eligible
+
+    def get_endorsements(self) -> dict[str, frozenset[int]]:
+        """Return rule name → the users whose endorsement is shown with it."""
+        return self._assign_extra(self.endorsers & self.reviewers)
 
     def get_unreviewed_authors(self) -> dict[str, list[int]]:
-        """Return rule name → the authors whose commits still need someone else."""
+        """Return rule name → the authors whose work still needs someone else."""
         found: dict[str, list[int]] = {}
-        for author, group in self.authors.items():
-            for rule in self._solve_without(group).rules:
-                if rule.missing:
+        for author in self.authors:
+            for rule in self._solve(self._get_rules_for(author)).rules:
+                if rule.missing and self._covers(rule.name, author):
                     found.setdefault(rule.name, []).append(author)
         return found
 
+    def get_approvers_of_own_work(self) -> frozenset[int]:
+        """Return the authors and delegates who approved, and count for no rule about other people's work."""
+        found: set[int] = set()
+        for author, group in self.authors.items():
+            approvers = group & self.reviewers - self.endorsers
+            if not approvers & self._get_members_of_other_rules(author):
+                found |= approvers
+        return frozenset(found)
+
     def get_useful_endorsers(self) -> frozenset[int]:
         """Return the users whose endorsement can count, now or after someone's approval."""
-        approvers = self._everyone - self.endorsers
-        groups = [group for group in self.authors.values() if group & approvers]
+        groups = [self.authors[author] for author in self._authors_in_own_rules]
         return frozenset(
             person
             for person in self.endorsers - self.reviewers
             if self.needs_two_people or any(person not in group for group in groups)
         )
 
-    def get_sole_author(self) -> frozenset[int]:
-        """Return the only author and their delegates, if there is nothing else for them to review."""
-        if len(self.authors) != 1 or self.endorsers or self.needs_two_people:
+    def get_sole_authors(self) -> frozenset[int]:
+        """Return the authors and their delegates who have nothing but their own work to review."""
+        if self.needs_two_people or self.substitutes:
             return frozenset()
-        return frozenset(*self.authors.values())
+        found: set[int] = set()
+        for author in self._authors_in_own_rules:
+            group = self.authors[author]
+            partners = self.endorsers.union(
+                *(self.authors[other] for other in self._authors_in_own_rules if other != author)
+            )
+            if not partners & _find_connected_members(self.rules, group):
+                found |= group - self._get_members_of_other_rules(author)
+        return frozenset(found)
 
     def get_needed_people(self) -> frozenset[int]:
         """Return the users to ask. Endorsers are asked once an approval depends on them."""
@@ -116,23 +169,32 @@ class ReviewProgress:
 
     @cached_property
     def _needed_people(self) -> frozenset[int]:
+        if self.quorum.met:
+            return frozenset()
         needed = set(find_needed_approvers(self._approval_rules, self.reviewers))
         if not self.may_need_extra_reviewers:
             return frozenset(needed)
-        needed -= self.get_sole_author()
-        for group in self._reviewing_authors:
-            needed |= find_needed_approvers(_without(self.rules, group), self.reviewers)
-        if self.needs_two_people and self.reviewers - self.endorsers:
-            needed |= find_needed_approvers(self._two_people, self.reviewers)
-        if not self.with_reviewers(self._everyone - self.endorsers).quorum.met:
+        for author in self._reviewing_authors:
+            needed |= find_needed_approvers(self._get_rules_for(author), self.reviewers)
+        if self.needs_two_people and (self.substitutes or self.reviewers - self.endorsers):
+            needed |= find_needed_approvers(self._two_people, self.reviewers) - self._get_surplus()
+        if self.with_reviewers(self.everyone - self.endorsers).quorum.met:
+            needed -= self.endorsers if self.reviewers <= self.endorsers else set()
+        else:
             needed |= self.get_useful_endorsers()
-        return frozenset(needed)
+        useless = self.endorsers - self.get_useful_endorsers()
+        return frozenset(needed - useless - self.get_sole_authors())
+
+    def _get_surplus(self) -> frozenset[int]:
+        """Return the substitutes once one has reviewed, because the other person must be a member."""
+        outsiders = self.substitutes.difference(*(rule.eligible for rule in self.rules))
+        return outsiders if outsiders & self.reviewers else frozenset()
 
     @cached_property
     def counts(self) -> dict[str, tuple[int, int]]:
         """Rule name → the people who have reviewed, and the fewest that must. Every surface shows these."""
         best = self
-        authors = {person for group in self.authors.values() for person in group}
+        authors = {pk for author in self._authors_in_own_rules for pk in self.authors[author]}
         while self.may_need_extra_reviewers and not best.quorum.met:
             if not (people := best.get_needed_people() - best.reviewers):
                 break
@@ -155,10 +217,10 @@ class ReviewProgress:
 
     @property
     def reviewer_counts(self) -> list[int]:
-        endorsed = self.endorsers & self.reviewers
+        endorsements = self.get_endorsements()
         return [
-            max(progress.given, len(progress.signed_by) + len(endorsed & rule.eligible))
-            for rule, progress in zip(self.rules, self.quorum.rules, strict=True)
+            max(rule.given, len(rule.signed_by) + len(endorsements[rule.name]))
+            for rule in self.quorum.rules
         ]
 
     def get_counted_once(self) -> set[int]:
@@ -174,13 +236,13 @@ class ReviewProgress:
         """Check whether the change would be approved if everyone else approved or endorsed it."""
         checks = [("", self._approval_rules)]
         checks += [
-            ("An author's commits need approval from someone else. ", _without(self.rules, group))
-            for group in self.authors.values()
+            ("An author's commits need approval from someone else. ", self._get_rules_for(author))
+            for author in self.authors
         ]
         for prefix, rules in checks:
             if not (result := check_quorum_feasibility(_without(rules, absent))):
                 return replace(result, message=prefix + result.message)
-        if self.with_reviewers(self._everyone - absent).lacks_second_person:
+        if self.with_reviewers(self.everyone - absent).lacks_second_person:
             message = (
                 "An author is unknown, so two people must review this change, but only one is "
                 "eligible. Matching the author to an account also resolves this."
@@ -188,27 +250,106 @@ class ReviewProgress:
             return QuorumFeasibility(possible=False, message=message)
         return QuorumFeasibility(possible=True)
 
-    def _solve_without(self, people: frozenset[int]) -> Quorum[int]:
-        return solve_quorum(self.rules, self.reviewers - people)
+    def _covers(self, rule: str, author: int) -> bool:
+        return rule not in self.scopes or author in self.scopes[rule]
+
+    def _get_rules_for(self, author: int) -> Rules:
+        """Return the rules as they must be met for this author's work."""
+        rules = []
+        for rule in self.rules:
+            people = rule.eligible
+            if rule.name in self.understaffed.get(author, ()):
+                people |= self.substitutes
+            if self._covers(rule.name, author):
+                people -= self.authors[author]
+            rules.append(replace(rule, eligible=people))
+        return rules
+
+    def _get_members_of_other_rules(self, author: int) -> set[int]:
+        rules = [rule for rule in self.rules if not self._covers(rule.name, author)]
+        return {person for rule in rules for person in rule.eligible}
+
+    def _find_understaffed_rules(self, author: int, substitutes: frozenset[int]) -> frozenset[str]:
+        """Return those of the author's own rules that the other members cannot meet."""
+        group = self.authors[author]
+        own = {
+            row.name
+            for row in self.rules
+            if self._covers(row.name, author) and row.eligible & group
+        }
+        # Someone whose delegate the author is does not count as another member.
+        partners = {other for pk in group for other in get_delegation_partners(pk, self.rules)}
+        rules, names = _without(self._get_rules_for(author), partners), set[str]()
+        while short := own.intersection(check_quorum_feasibility(rules).rules) - names:
+            names |= short
+            rules = [
+                replace(rule, eligible=rule.eligible | (substitutes - group))
+                if rule.name in short
+                else rule
+                for rule in rules
+            ]
+        return frozenset(names)
+
+    def _solve(self, rules: Rules) -> Quorum[int]:
+        """Among equally good assignments, prefer one in which nobody counts for their own work."""
+        best = solve_quorum(rules, self.reviewers)
+        if not self.scopes and not self.substitutes:
+            return best
+        return best if len(best.assignment) > len(self._impartial.assignment) else self._impartial
 
     @cached_property
-    def _approval_rules(self) -> list[QuorumRule[int]]:
+    def _impartial(self) -> Quorum[int]:
+        rules = []
+        for rule in self._approval_rules:
+            groups = [group for pk, group in self.authors.items() if self._covers(rule.name, pk)]
+            rules.append(replace(rule, eligible=rule.eligible.difference(*groups)))
+        return solve_quorum(rules, self.reviewers)
+
+    def _assign_extra(self, people: frozenset[int]) -> dict[str, frozenset[int]]:
+        """Show each additional person with one rule, preferably one that needs a substitute."""
+        assigned = {}
+        for rule in sorted(self.rules, key=lambda rule: not self.accepts_substitutes(rule)):
+            assigned[rule.name] = people & self.get_candidates(rule)
+            people -= assigned[rule.name]
+        return assigned
+
+    @cached_property
+    def _approval_rules(self) -> Rules:
         return _without(self.rules, self.endorsers)
 
-    @property
-    def _reviewing_authors(self) -> list[frozenset[int]]:
-        """Leaving out any other author changes nothing."""
-        approvers = self.reviewers - self.endorsers
-        return [group for group in self.authors.values() if group & approvers]
-
     @cached_property
-    def _everyone(self) -> frozenset[int]:
-        return frozenset(person for rule in self.rules for person in rule.eligible)
+    def _authors_in_own_rules(self) -> list[int]:
+        """The authors who could approve for a rule that covers their work, or whose delegate could."""
+        return [
+            author
+            for author, group in self.authors.items()
+            if any(
+                self._covers(rule.name, author) and rule.eligible & group
+                for rule in self._approval_rules
+            )
+        ]
 
     @property
-    def _two_people(self) -> list[QuorumRule[int]]:
-        return [replace(rule, required=2, eligible=self._everyone) for rule in self.rules[:1]]
+    def _reviewing_authors(self) -> list[int]:
+        """The authors who have approved, or must. Leaving out any other changes nothing."""
+        approvers = self.reviewers - self.endorsers
+        return [
+            author
+            for author in self._authors_in_own_rules
+            if self.authors[author] & approvers or author in self.understaffed
+        ]
+
+    @property
+    def _two_people(self) -> Rules:
+        return [replace(rule, required=2, eligible=self.everyone) for rule in self.rules[:1]]
 
 
-def _without(rules: Sequence[QuorumRule[int]], people: AbstractSet[int]) -> list[QuorumRule[int]]:
+def _without(rules: Rules, people: AbstractSet[int]) -> Rules:
     return [replace(rule, eligible=rule.eligible - people) for rule in rules]
+
+
+def _find_connected_members(rules: Rules, people: frozenset[int]) -> frozenset[int]:
+    """Return those who share a rule with these people, directly or through others."""
+    for _ in rules:
+        people = people.union(*(rule.eligible for rule in rules if rule.eligible & people))
+    return people

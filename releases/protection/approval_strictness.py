@@ -102,9 +102,8 @@ def _get_coverage(rules: Rules) -> Terms | None:
     terms = frozenset(
         term for rule in rules if rule.when for term in rule.when.terms if term[0] != "gates"
     )
-    return (
-        terms if rules and all(rule.when for rule in rules) and not terms >= _EVERY_KIND else None
-    )
+    falls_back = rules and all(rule.when and rule.is_fallback for rule in rules)
+    return terms if falls_back and not terms >= _EVERY_KIND else None
 
 
 def _pair_rules(

@@ -90,7 +90,7 @@ def find_unreviewed_environments(block: LiftedBlock, *, by: User) -> list[Enviro
         environment
         for environment in environments
         if (policy := policies[environment.pk].for_model_tiers(tiers).policy)
-        and not policy.approvals
+        and not policy.has_approval_rules
     ]
 
 

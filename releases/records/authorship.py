@@ -1,7 +1,7 @@
 """The stored form of who wrote, merged and reviewed a change."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TypeAlias, TypedDict
+from typing import NotRequired, TypeAlias, TypedDict
 
 from catalog.artifacts.author_accounts import IDENTITY_KINDS, IdentityKey, get_identity_keys
 from catalog.models import User
@@ -25,6 +25,7 @@ class Authorship(TypedDict):
     Attributes:
         skipped: the unknown authors of the history that a first release left out.
         excluded: the users who were involved in another way than by cross review.
+        cross_reviewed: the authors whose work the met rules had other people approve.
         required: the number of approvals that the policy asked for.
         is_reviewed: whether every commit passed the code review gate.
     """
@@ -34,6 +35,7 @@ class Authorship(TypedDict):
     origins: list[Origin]
     decisions: list[Decision]
     excluded: list[int]
+    cross_reviewed: NotRequired[list[int]]
     required: int
     needs_two_people: bool
     is_reviewed: bool

@@ -62,6 +62,8 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
     # A rollback returns to content that ran there, so its authors may approve it.
     judged = [] if authorship["is_rollback"] else [*authors, *writers, *authorship["skipped"]]
     unreviewed = get_user_ids(party for party in judged if not _is_reviewed(party, origins))
+    if has_two:
+        unreviewed.difference_update(authorship.get("cross_reviewed", ()))
     has_own_approval = any(people[pk] & unreviewed for pk in approvers)
     has_spare = has_two and (
         len(decisions) > authorship["required"] or authorship["needs_two_people"]

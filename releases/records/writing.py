@@ -50,6 +50,7 @@ class _Surroundings(NamedTuple):
     was_deployed_earlier: bool
     is_review_waived: bool
     excluded: list[int]
+    cross_reviewers: list[int]
 
 
 def write_record(request: ChangeRequest) -> None:
@@ -113,6 +114,9 @@ def _build(
             "origins": summary.origins,
             "decisions": decisions[request.pk],
             "excluded": sorted({request.requested_by_id, *other.excluded}),
+            "cross_reviewed": sorted(other.cross_reviewers)
+            if request.rules and not any(rule["missing"] for rule in request.rules)
+            else [],
             "required": sum(rule["required"] for rule in request.rules),
             "needs_two_people": any(rule.get("needs_two_people") for rule in request.rules),
             "is_reviewed": bool(review and review["status"] == "passed")
@@ -201,7 +205,7 @@ def _load_surroundings(numbers: list[int]) -> QuerySet[Any, Any]:
         change_request=OuterRef("pk"),
         outcome=GateVerdict.WAIVED,
     )
-    excluded = Contributor.objects.filter(change_request=OuterRef("pk"), may_approve=False)
+    contributors = Contributor.objects.filter(change_request=OuterRef("pk")).values("person")
     requests = ChangeRequest.objects.filter(pk__in=numbers).annotate(
         stated=F("statement__document"),
         at=Coalesce("deployments__started_at", "state_since"),
@@ -220,5 +224,6 @@ def _load_surroundings(numbers: list[int]) -> QuerySet[Any, Any]:
         Exists(earlier),
         "was_deployed",
         Exists(waived),
-        ArraySubquery(excluded.values("person")),
+        ArraySubquery(contributors.filter(may_approve=False)),
+        ArraySubquery(contributors.filter(may_approve=True)),
     )

@@ -9,6 +9,7 @@ from releases.models import InProgressAction
 from releases.policy.document import Policy
 from releases.reasons import Notice, Reason
 from releases.rules.approvals.counting import ApprovalCount
+from releases.rules.approvals.explanations import suggest_other_requester
 
 FREEZE_WARNING_PERIOD: Final = timedelta(days=3)
 """How far ahead to warn about an upcoming freeze."""
@@ -55,13 +56,13 @@ def _find_absent_approvers(at: datetime, count: ApprovalCount) -> Iterator[Reaso
     for time in sorted({max(start, at) for start in starts if start < at + ABSENCE_WARNING_PERIOD}):
         absent = {pk for pk in approvers.away if approvers.away_until(pk, time)} - review.reviewers
         if not (feasibility := review.check_feasibility(absent)):
+            action = "Assign" if time == at else "Approve before then, or assign"
+            advice = f"{action} a delegate whose own approval is not needed. "
             reason = Notice.ABSENT_APPROVERS(
                 "Too many approvers are absent {when}: {users}. Without them: {problem}",
                 when="now" if time == at else f"from {_format(time)}",
                 problem=feasibility.message,
-            ).with_advice(
-                "Assign a delegate." if time == at else "Approve before then, or assign a delegate."
-            )
+            ).with_advice((advice + suggest_other_requester(review, absent)).strip())
             yield reason.with_users(
                 {pk: approvers.people[pk].display_name for pk in sorted(absent)}
             )

@@ -1,14 +1,14 @@
 """Replay past change requests against a proposed baseline. Read-only."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from django.utils import timezone
 
 from catalog.models import Environment, User
+from releases.approvals.blocking_authors import get_baseline_warnings
 from releases.models import BaselinePolicy, ChangeRequest
 from releases.policy.baselines.effective import get_effective_policies
-from releases.policy.document import Policy
 from releases.simulation.policy_replay import (
     REPLAY_WINDOW,
     PolicyReplayResult,
@@ -36,12 +36,14 @@ class BaselineReplay:
         hidden: how many more it would apply to in projects that the user cannot see.
         skipped: how many visible environments with change requests were left out because of the limits.
         results: one per replayed environment.
+        warnings: where one person's commit would block a change.
     """
 
     in_scope: int
     hidden: int
     skipped: int = 0
     results: list[EnvironmentReplay] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
 
     @property
     def total(self) -> int:
@@ -60,17 +62,15 @@ def replay_baseline(proposed: BaselinePolicy, *, by: User) -> BaselineReplay:
     visible = selected.visible_to(by)
     in_scope = visible.count()
     report = BaselineReplay(in_scope, hidden=selected.count() - in_scope)
+    report.warnings = get_baseline_warnings(proposed, by)
     recent = ChangeRequest.objects.filter(requested_at__gte=timezone.now() - REPLAY_WINDOW)
     used = visible.filter(pk__in=recent.values("environment"))
     environments = list(used.select_related("project")[:MAX_ENVIRONMENTS])
     policies = get_effective_policies(environments)
-    version = proposed.policy_version
-    candidate = {version.policy.name: Policy.from_document(version.document)}
     for environment in environments:
         if report.total >= MAX_REQUESTS:
             break
-        current = policies[environment.pk]
-        effective = replace(current, baselines={**current.baselines, **candidate})
+        effective = policies[environment.pk].with_baseline(proposed)
         report.results.append(
             EnvironmentReplay(environment, replay_effective_policy(effective, environment))
         )

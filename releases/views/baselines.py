@@ -15,12 +15,14 @@ from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form
 from catalog.views.page import Page, PageAction
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
+from releases.approvals.blocking_authors import get_baseline_warnings
 from releases.forms.baselines import BaselineForm
 from releases.models import BaselinePolicy, Policy, PolicyVersion
 from releases.policy.baselines.proposal import build_baseline_proposal
 from releases.policy.baselines.scope import BaselineVisibility
 from releases.simulation.baseline_replay import replay_baseline
 from releases.simulation.policy_replay import REPLAY_WINDOW
+from releases.views.activation_warnings import show_warnings
 from releases.views.replays import group_replay_outcomes
 
 
@@ -107,7 +109,10 @@ class EditBaseline(PageAction):
         """Activate the baseline that the query string describes."""
         if not self.settings_form.is_valid():
             raise InvalidInput("Correct the form and replay it before you activate the baseline.")
-        baseline = activate_baseline(**self._get_action_arguments(), by=self.caller)
+        arguments = self._get_action_arguments()
+        proposed = build_baseline_proposal(**arguments, by=self.caller).proposed
+        with show_warnings(self.request, get_baseline_warnings(proposed, self.caller)):
+            baseline = activate_baseline(**arguments, by=self.caller)
         return f"{baseline} is the active baseline for {baseline.selector.describe()}."
 
     def get_success_url(self) -> str:
@@ -122,12 +127,13 @@ class EditBaseline(PageAction):
         }
         current = BaselinePolicy.objects.active().filter(policy__name=name).first()
         if current is None:
-            return initial | {"tiers": ["production"]}
+            return initial | {"tiers": ["production"], "only_matching_rules": True}
         return initial | {
             "tiers": current.tiers,
             "risk_tiers": current.risk_tiers,
             "projects": current.project_ids,
             "require_protection": current.require_protection,
+            "only_matching_rules": current.only_matching_rules,
         }
 
     def _get_action_arguments(self) -> dict[str, Any]:

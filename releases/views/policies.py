@@ -26,6 +26,7 @@ from catalog.views.pagination import paginate
 from catalog.views.projects import BaseEnvironmentPage
 from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
+from releases.approvals.blocking_authors import get_policy_warnings
 from releases.forms.policies import (
     ActivatePolicyForm,
     ChoosePolicyForm,
@@ -49,6 +50,7 @@ from releases.policy.document.difference import diff_policies
 from releases.policy.editors import can_edit_policy, describe_editors
 from releases.policy_presets.updates import get_preset_update
 from releases.simulation.policy_replay import REPLAY_WINDOW, replay_policy
+from releases.views.activation_warnings import show_warnings
 
 MAX_ENVIRONMENTS = 200
 """The maximum number of environments listed per policy."""
@@ -244,7 +246,8 @@ class ActivatePolicy(PageAction, PolicyVersionPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         environment: Environment = fields["environment"]
-        activate_policy(environment, self.version, by=self.caller)
+        with show_warnings(self.request, get_policy_warnings(environment, self.version)):
+            activate_policy(environment, self.version, by=self.caller)
         return f"{self.version} is now active in {environment.project.name} {environment.name}."
 
 
@@ -280,7 +283,8 @@ class ChoosePolicy(FormPage, BaseEnvironmentPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         version: PolicyVersion = fields["policy_version"]
-        activate_policy(self.environment, version, by=self.caller)
+        with show_warnings(self.request, get_policy_warnings(self.environment, version)):
+            activate_policy(self.environment, version, by=self.caller)
         return f"{version.policy.title}, version {version.number}, is now active."
 
     def get_success_url(self) -> str:

@@ -15,6 +15,8 @@ from catalog.protection.proposal_context import review_together
 from catalog.views.page import PageAction
 from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
+from releases.approvals.blocking_authors import get_policy_warnings
+from releases.views.activation_warnings import show_warnings
 from releases.views.policies import PolicyVersionPage
 
 
@@ -36,7 +38,10 @@ class ReplaceOlderVersions(PageAction, PolicyVersionPage):
         with review_together():
             for environment in fields["environments"]:
                 try:
-                    activate_policy(environment, self.version, by=self.caller)
+                    with show_warnings(
+                        self.request, get_policy_warnings(environment, self.version)
+                    ):
+                        activate_policy(environment, self.version, by=self.caller)
                 except ApprovalRequired as required:
                     proposals.append(required.config_change.pk)
                 except DomainError as error:

@@ -29,11 +29,20 @@ def is_state_current(change_request: ChangeRequest, evaluation: ChangeRequestEva
         case ChangeRequestState.BLOCKED:
             return is_same_statement and _has_same_blockers(change_request, evaluation.blocking)
         case ChangeRequestState.AWAITING_APPROVAL:
-            return is_same_statement and not evaluation.blockers
+            is_waiting = is_same_statement and not evaluation.blockers
+            return is_waiting and not _needs_fewer_approvals(change_request, evaluation)
         case state if state in APPROVED_STATES:
             return is_same_statement and (change_request.report_only or evaluation.is_approved)
         case _:
             return False
+
+
+def _needs_fewer_approvals(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> bool:
+    """Verifiers compare the approvals with the number that the log last announced."""
+    announced: int = sum(rule["required"] for rule in change_request.rules)
+    return sum(rule.required for rule in evaluation.quorum.rules) < announced
 
 
 def _has_same_blockers(change_request: ChangeRequest, blockers: Sequence[str]) -> bool:
@@ -175,7 +184,7 @@ def _serialize_assignment(evaluation: ChangeRequestEvaluation) -> list[dict[str,
 def _serialize_second_person(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
     """Return the facts about cross review, unknown authors and immediate rollbacks, where they apply."""
     review = evaluation.review
-    authors = {person for group in review.authors.values() for person in group} - review.endorsers
+    authors = review.get_approvers_of_own_work()
     facts = {
         "by_authors": [row.pk for row in evaluation.approvals if row.person_id in authors],
         "confirmations": [

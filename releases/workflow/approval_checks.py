@@ -27,10 +27,15 @@ def check_can_approve(
         raise IllegalTransition(
             f"Cannot approve because {change_request.environment.name} has no active policy."
         )
-    if by.pk in approvers.excluded:
+    # A commit author's approval is stored even if it cannot count yet, but a trainer's is not.
+    trainers = evaluation.review.get_sole_authors().intersection(
+        evaluation.context.people.authors.other_roles
+    )
+    excluded = {pk: approvers.contributions[pk] for pk in trainers} | {**approvers.excluded}
+    if by.pk in excluded:
         can_endorse = by.pk in evaluation.review.get_useful_endorsers()
         raise SelfApproval(
-            f"You cannot approve your own change: you {approvers.excluded[by.pk]}. Another user "
+            f"You cannot approve your own change: you {excluded[by.pk]}. Another user "
             "with the required role must approve it."
             + (" You can endorse the work of others in it." if can_endorse else "")
         )

@@ -31,7 +31,7 @@ def test_a_team_of_three_ships_reverts_and_rolls_back(reader):
     open_from_inbox(reader, "Orders 1.0.0 → production")
     reader.follow("""
         Select **Approve**.
-        The page shows **Bob cannot be the only approver of their own commits.**
+        The page shows **Bob cannot be the only approver of their own work.**
     """)
     reader.sign_in("carol")
     reader.follow("""

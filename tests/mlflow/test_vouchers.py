@@ -15,7 +15,7 @@ from tests import factories
 from tests.assurance.packs.conftest import pack_builder
 from tests.assurance.packs.pack_builder import assert_released_verifier_accepts
 from tests.assurance.packs.test_untampered_packs import assert_verified
-from tests.guarantees.inputs.responsibility import is_excluded
+from tests.guarantees.inputs.responsibility import counts_as_author
 from tests.integrations.cli.test_client import CLIENT, git
 from tests.integrations.cli.test_oidc_login import REPOSITORY_IDS, issuer
 from tests.models_registry.scenario import MLMODEL
@@ -76,7 +76,7 @@ def test_reviewer_cannot_ship_alone_under_another_name(pack_builder, team, tmp_p
     team.writer.call("POST", "runs/log-batch", run_id=run, tags=tags)
     team.writer.version(team.name, run_id=run)
     team.registry.sync()
-    assert is_excluded(team.rita, team.request_automatically())
+    assert counts_as_author(team.rita, team.request_automatically())
 
     team.vouch_as_job(team.train("root"), "mei")
     assert team.ship(team.request_automatically()).approvals.count() == 1

@@ -21,6 +21,7 @@ from releases.actions.waive import waive_gate
 from releases.changes.list_rows import is_listed
 from releases.policy_presets import get_policy_presets
 from tests import factories
+from tests.catalog.protection.helpers import approved
 from tests.portal.pages.sample_project import PASSED
 
 NAMES = ("ann", "ben", "cai", "dev", "eva", "fay", "gus")
@@ -52,6 +53,11 @@ class Team:
     def protect(self) -> None:
         self.project.environments.filter(pk=self.production.pk).update(protected=True)
         self.production.refresh_from_db()
+
+    def add_member(self, name: str, role: str):
+        """Grant a role, with Ann as the second person."""
+        approved(lambda: factories.member(name, self.project, role), by=self.ann)
+        return factories.person(name)
 
     def build(self, *authors: str, artifact="api", report=PASSED, by=None, **fields):
         """Register the next patch. Each commit is given as the names of its authors, oldest first."""

@@ -13,6 +13,7 @@ from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import find_policy_problems, save_policy_version
+from releases.approvals.blocking_authors import get_policy_warnings
 from releases.models import Policy, PolicyVersion
 from releases.policy.document import Policy as Document
 from releases.policy.unmatched_gates import describe_unmatched_gates
@@ -77,6 +78,8 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
         entry.values,
     )
     run.perform(change, partial(activate_policy, environment, version, by=run.user))
+    for message in get_policy_warnings(environment, version):
+        run.warn(entry.path, message)
 
 
 def _warn_unmatched_gates(

@@ -56,13 +56,13 @@ class ChangeInvolvement(Involvement):
     """The people involved in one change request.
 
     Attributes:
-        cross_reviewers: under cross review, those who are involved only as commit authors.
+        cross_reviewers: under cross review, those who are involved only as authors or trainers.
     """
 
     cross_reviewers: frozenset[int] = frozenset()
 
     def including(self, people: Iterable[int], reason: str) -> Self:
-        """Return a copy with more people, who are then more than commit authors."""
+        """Return a copy with more people, who are then more than authors."""
         added = dict.fromkeys(people, reason)
         return replace(
             self,
@@ -134,8 +134,9 @@ def find_involvement(
     models = [version for version in versions if version.artifact.kind == ArtifactKind.MODEL]
     requesters = _find_requesters(change_request, get_issuers)
     confirmations = [pk for row in (release, *release.sources) for pk in row.confirmation_ids]
+    declarers = {credit.author for credit in authors.declared}
     others = {
-        **{person: why for person, why in writers.items() if person in authors.other_roles},
+        **{person: why for person, why in writers.items() if person in declarers},
         **_find_registrars([*added, *models], confirmations, get_issuers),
         **{
             source.sealed_by_id: InvolvementDetail(

@@ -14,7 +14,7 @@ from django.db.models import Q, QuerySet
 from catalog.models import Environment
 from common.db.compiled_query import compiled_query
 from releases.models import BaselinePolicy, ChangeRequest, PolicyActivation, PolicyVersion
-from releases.policy.document import Policy
+from releases.policy.document import Policy, UnknownAuthorsAction
 from releases.policy.document.combine import (
     combine_policies,
     prefix_with_baseline_name,
@@ -31,6 +31,7 @@ class EffectivePolicy:
         version: the stored version of `own`.
         baseline_versions: the stored versions of `baselines`.
         protection_required_by: the baselines that require the environment to be protected.
+        limited: the names of the baselines that have ``only_matching_rules``.
     """
 
     own: Policy | None
@@ -38,17 +39,36 @@ class EffectivePolicy:
     version: PolicyVersion | None = None
     baseline_versions: tuple[PolicyVersion, ...] = ()
     protection_required_by: tuple[str, ...] = ()
+    limited: Collection[str] = ()
 
     @classmethod
-    def of(cls, version: PolicyVersion | None, baselines: Iterable[PolicyVersion]) -> Self:
+    def of(
+        cls,
+        version: PolicyVersion | None,
+        baselines: Iterable[PolicyVersion],
+        limited: Collection[str] = (),
+    ) -> Self:
         """Parse stored versions."""
         ordered = tuple(sorted(baselines, key=lambda baseline: baseline.policy.name))
         return cls(
             own=Policy.from_document(version.document) if version else None,
-            baselines={row.policy.name: Policy.from_document(row.document) for row in ordered},
+            baselines={
+                row.policy.name: parse_baseline(row.document, is_limited=row.policy.name in limited)
+                for row in ordered
+            },
             version=version,
             baseline_versions=ordered,
+            limited=limited,
         )
+
+    def with_baseline(self, baseline: BaselinePolicy) -> Self:
+        """Return the policies with this baseline added, or in place of its policy's current one."""
+        others = [row for row in self.baseline_versions if row.policy_id != baseline.policy_id]
+        name = baseline.policy_version.policy.name
+        limited = (
+            {*self.limited, name} if baseline.only_matching_rules else {*self.limited} - {name}
+        )
+        return self.of(self.version, [*others, baseline.policy_version], limited)
 
     @cached_property
     def policy(self) -> Policy | None:
@@ -59,7 +79,9 @@ class EffectivePolicy:
     def always_requires_approval(self) -> bool:
         """Whether every promotion needs an approval, even if it is a standard change."""
         layers = self.layers.values()
-        return any(layer.for_model_tiers(()).approvals and not layer.standard for layer in layers)
+        return any(
+            layer.for_model_tiers(()).has_approval_rules and not layer.standard for layer in layers
+        )
 
     @property
     def skippable_prerequisites(self) -> set[str]:
@@ -84,6 +106,20 @@ class EffectivePolicy:
         return layers | ({"": self.own} if self.own else {})
 
 
+def parse_baseline(document: Mapping[str, Any], *, is_limited: bool) -> Policy:
+    """Parse a baseline. One with ``only_matching_rules`` leaves cross review to the project.
+
+    Unless it has its own setting, it also accepts a second approver for an unknown author. It never
+    allows such an author, who could be the approver of its rule.
+    """
+    policy = Policy.from_document(document)
+    if not is_limited:
+        return policy
+    if "unknown_authors" not in document.get("separation_of_duties", {}):
+        policy = replace(policy, unknown_authors=UnknownAuthorsAction.SECOND_APPROVER)
+    return replace(policy.without_fallback(), cross_review=True)
+
+
 def get_effective_policy(environment: Environment) -> EffectivePolicy:
     """Return the policies that govern the environment now."""
     return get_effective_policies([environment])[environment.pk]
@@ -97,8 +133,11 @@ def get_effective_policies(environments: Sequence[Environment]) -> dict[int, Eff
     policies = {}
     for environment in environments:
         rows = [row for row in active if row.applies_to(environment)]
+        limited = {row.policy_version.policy.name for row in rows if row.only_matching_rules}
         policies[environment.pk] = replace(
-            EffectivePolicy.of(versions.get(environment.pk), (row.policy_version for row in rows)),
+            EffectivePolicy.of(
+                versions.get(environment.pk), (row.policy_version for row in rows), limited
+            ),
             protection_required_by=tuple(str(row) for row in rows if row.require_protection),
         )
     return policies
@@ -117,10 +156,12 @@ def _load_baselines() -> QuerySet[BaselinePolicy]:
 def get_evaluated_policy(change_request: ChangeRequest) -> Policy | None:
     """Return the combined policy that the change request was last evaluated against."""
     statement = change_request.statement
-    baselines = (
-        get_referenced_versions(statement.document.get("baselines", ())) if statement else ()
+    references = statement.document.get("baselines", ()) if statement else ()
+    effective = EffectivePolicy.of(
+        change_request.policy_version,
+        get_referenced_versions(references),
+        {entry["name"] for entry in references if entry.get("only_matching_rules")},
     )
-    effective = EffectivePolicy.of(change_request.policy_version, baselines)
     if statement:
         effective = effective.for_model_tiers(
             statement.document.get("model_risk_tiers", {}).values()

@@ -10,6 +10,7 @@ from catalog.models.project import RiskTier, Tier
 from releases.errors import InvalidPolicy
 from releases.gates.references import reads_environment_name
 from releases.models import BaselinePolicy, GateResult, PolicyVersion
+from releases.policy.baselines.effective import parse_baseline
 from releases.policy.document import Policy
 from releases.policy.document.combine import prefix_with_baseline_name
 from releases.policy.summary import summarize_for_review
@@ -26,7 +27,15 @@ class BaselineProposal:
 
     @property
     def policy(self) -> Policy:
-        return Policy.from_document(self.proposed.policy_version.document)
+        return parse_baseline(
+            self.proposed.policy_version.document, is_limited=self.proposed.only_matching_rules
+        )
+
+    @property
+    def ignores_author_exclusion(self) -> bool:
+        """Whether the document excludes authors, although the baseline leaves that to each project."""
+        separation = self.proposed.policy_version.document.get("separation_of_duties", {})
+        return self.proposed.only_matching_rules and separation.get("authors") == "exclude"
 
 
 def build_baseline_proposal(
@@ -36,6 +45,7 @@ def build_baseline_proposal(
     risk_tiers: Collection[str] | None = None,
     projects: Sequence[Project] | None = None,
     require_protection: bool | None = None,
+    only_matching_rules: bool | None = None,
     by: User,
 ) -> BaselineProposal:
     """Apply the arguments to the active baseline. None keeps a value; an empty list selects everything.
@@ -61,6 +71,9 @@ def build_baseline_proposal(
         require_protection=(
             base.require_protection if require_protection is None else require_protection
         ),
+        only_matching_rules=(
+            base.only_matching_rules if only_matching_rules is None else only_matching_rules
+        ),
         activated_by=by,
     )
     _validate_policy(proposed)
@@ -69,13 +82,18 @@ def build_baseline_proposal(
 
 def describe_baseline_state(baseline: BaselinePolicy) -> dict[str, Any]:
     """Return everything that defines the baseline, for comparison and for the reviewer's diff."""
+    summary = summarize_for_review(baseline.policy_version.document)
+    if baseline.only_matching_rules:
+        summary["required approvals"].pop("all rules apply to", None)
     return {
         "version": baseline.policy_version.number,
         "tiers": baseline.tiers or "all",
         "risk tiers": baseline.risk_tiers or "all",
         "project IDs": baseline.project_ids or "all",
         "require protection": baseline.require_protection,
-        "policy": summarize_for_review(baseline.policy_version.document),
+        # Omitted if it is off, so that proposals from before this setting still apply.
+        **({"only matching rules": True} if baseline.only_matching_rules else {}),
+        "policy": summary,
     }
 
 

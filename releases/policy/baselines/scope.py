@@ -31,6 +31,7 @@ def build_baselines_annotation() -> ArraySubquery:
         tiers="tiers",
         risk_tiers="risk_tiers",
         project_ids="project_ids",
+        only_matching_rules="only_matching_rules",
     )
     return ArraySubquery(BaselinePolicy.objects.active().values(summary=summary))
 

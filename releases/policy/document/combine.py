@@ -113,10 +113,18 @@ def combine_rules(rule_sets: Iterable[Sequence[ApprovalRule]]) -> tuple[Approval
                 combined.append(rule)
             else:
                 unmatched.remove(index)
-                required = max(combined[index].required, rule.required)
-                reason = combined[index].reason or rule.reason
-                combined[index] = replace(combined[index], required=required, reason=reason)
+                combined[index] = _merge(combined[index], rule)
     return tuple(combined)
+
+
+def _merge(first: ApprovalRule, second: ApprovalRule) -> ApprovalRule:
+    return replace(
+        first,
+        required=max(first.required, second.required),
+        is_fallback=first.is_fallback or second.is_fallback,
+        reason=first.reason or second.reason,
+        scope=(*first.scope, *second.scope) if first.scope and second.scope else (),
+    )
 
 
 def _same_approvers(first: ApprovalRule, second: ApprovalRule) -> bool:

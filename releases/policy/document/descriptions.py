@@ -45,8 +45,8 @@ _NO_SELF_APPROVAL: Final = (
     "The requester, the release creator and the authors cannot approve their own change."
 )
 _CROSS_REVIEW: Final = (
-    "Authors may approve, but every commit needs its approvals from other people. Requesters, release "
-    "creators and registrars cannot approve; they can endorse other people's commits."
+    "Authors and trainers may approve, but their own work needs other approvers. Requesters, release "
+    "creators and registrars cannot approve; they can endorse other people's work."
 )
 _UNKNOWN_AUTHORS: Final = {
     UnknownAuthorsAction.BLOCK: "Approval is blocked while the author of an item is unknown.",

@@ -71,8 +71,12 @@ class ApprovalRule:
     matches_anyone: bool = False
     """For built-in rules: every user who may approve in the environment counts."""
     when: RuleCondition | None = None
+    is_fallback: bool = True
+    """Whether it also applies to a change that no condition covers."""
     reason: Reason | None = field(default=None, compare=False)
     """Why it applies to one change. It replaces `when` once that is evaluated."""
+    scope: tuple[RuleCondition, ...] = field(default=(), compare=False)
+    """The conditions that select its part of that change. Without any, it covers the whole change."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +154,7 @@ class Policy:
     requires: PromotionRequirement = PromotionRequirement()
     unknown_authors: UnknownAuthorsAction = UnknownAuthorsAction.BLOCK
     cross_review: bool = False
-    """Whether commit authors may approve each other's commits."""
+    """Whether authors and trainers may approve each other's work."""
     reauthentication: ReauthenticationRequirement | None = None
     """How approvers must re-authenticate; None if they need not."""
     approval_ttl_hours: int | None = None
@@ -197,6 +201,11 @@ class Policy:
         return (*self.approvals, *(self.emergency.approvals or ()), *(self.rollback or ()))
 
     @property
+    def has_approval_rules(self) -> bool:
+        """Whether some rule applies to every change, exemptions aside."""
+        return any(rule.is_fallback for rule in self.approvals)
+
+    @property
     def conditions(self) -> list[RuleCondition]:
         return [rule.when for rule in self.all_approval_rules if rule.when]
 
@@ -233,6 +242,20 @@ class Policy:
             approvals=keep(self.approvals),
             emergency=replace(self.emergency, approvals=emergency and keep(emergency)),
             rollback=self.rollback and keep(self.rollback),
+        )
+
+    def without_fallback(self) -> "Policy":
+        """Return the policy with conditional rules that apply only if they match."""
+
+        def limit(rules: tuple[ApprovalRule, ...]) -> tuple[ApprovalRule, ...]:
+            return tuple(replace(rule, is_fallback=rule.when is None) for rule in rules)
+
+        emergency = self.emergency.approvals
+        return replace(
+            self,
+            approvals=limit(self.approvals),
+            emergency=replace(self.emergency, approvals=emergency and limit(emergency)),
+            rollback=self.rollback and limit(self.rollback),
         )
 
     def for_change_kind(self, kind: str) -> "Policy":

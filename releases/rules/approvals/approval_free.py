@@ -60,7 +60,9 @@ def has_approval_free_path(effective: EffectivePolicy, kind: str) -> bool:
     if kind == ChangeKind.PROMOTION:
         return any(row and row.standard for row in (effective.own, *effective.baselines.values()))
     policy = effective.policy
-    return bool(policy and policy.approvals and not policy.for_change_kind(kind).approvals)
+    if policy is None or not policy.has_approval_rules:
+        return False
+    return not policy.for_change_kind(kind).has_approval_rules
 
 
 def _find_unread_failures(

@@ -24,13 +24,11 @@ def apply_conditions(
     *,
     is_standard: bool = False,
 ) -> list[ApprovalRule]:
-    """Return those of one document's rules that apply. Only a standard change can be left without any."""
+    """Return those of one document's rules that apply. A standard change can be left without any."""
     conditions = [rule.when for rule in rules if rule.when]
-    is_all_conditional = rules and len(conditions) == len(rules)
+    falls_back = len(conditions) == len(rules) and any(rule.is_fallback for rule in rules)
     uncovered = (
-        _find_uncovered(context, conditions, rules[0])
-        if is_all_conditional and not is_standard
-        else None
+        _find_uncovered(context, conditions, rules[0]) if falls_back and not is_standard else None
     )
     selected = []
     for rule in rules:
@@ -43,7 +41,8 @@ def apply_conditions(
                 title=rule.title or rule.name,
                 causes=causes,
             )
-            selected.append(replace(rule, when=None, reason=reason))
+            scope = () if uncovered else (rule.when,)
+            selected.append(replace(rule, when=None, reason=reason, scope=scope))
         elif uncovered:
             selected.append(replace(rule, when=None, reason=uncovered))
     return selected

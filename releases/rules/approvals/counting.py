@@ -1,15 +1,18 @@
 """Find the approvals and confirmations of a change request that still count."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
+from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.approvals.eligibility import EligibleApprovers, find_approvers
 from releases.context.change import ChangeContext
 from releases.models import Approval, ApprovalDecision
 from releases.policy.document import Policy
 from releases.policy.review import ReviewProgress
 from releases.rules.approvals.requirement import ApprovalRequirement
+from releases.rules.approvals.rule_scopes import find_rule_scopes
 from releases.rules.gates.stage import GateCheck
 
 
@@ -35,6 +38,7 @@ def count_approvals(
         requirement.objections or context.restored_unapproved
     )
     excluded = people.rollback_involvement if is_plain_rollback else requirement.involvement
+    excluded = _keep_endorsing_trainers(context, excluded, digest)
     contributors = {
         pk: pk in excluded.cross_reviewers
         for pk in (*excluded.direct, *(() if is_plain_rollback else people.authors.known))
@@ -45,21 +49,36 @@ def count_approvals(
     rules = policy.approvals or context.policy.approvals  # they may still reject an exempt change
     members = people.get_members(rules)
     approvers = find_approvers(members, rules, excluded, current, context.at)
-    review = approvers.start_review(policy, needs_two_people=gates.needs_two_people)
+    scopes = find_rule_scopes(context, gates, requirement, approvers)
+    review = approvers.start_review(policy, scopes, needs_two_people=gates.needs_two_people)
     valid = [
         row
         for row in current
-        if any(row.person_id in rule.eligible for rule in review.rules)
+        if row.person_id in review.everyone
         and (row.person_id in review.endorsers) == (row.decision == ApprovalDecision.ENDORSED)
     ]
     review = review.with_reviewers({row.person_id for row in valid})
     today = find_approvers(members, rules, excluded, (), context.at) if valid else approvers
+    approvers, today = approvers.with_substitutes(review), today.with_substitutes(review)
     former = frozenset(pk for pk in review.reviewers if _has_lost_eligibility(pk, approvers, today))
     return ApprovalCount(approvers, review, tuple(valid), contributors, former)
 
 
+def _keep_endorsing_trainers(
+    context: ChangeContext, involvement: ChangeInvolvement, digest: str
+) -> ChangeInvolvement:
+    """Up to version 0.6.0, a trainer could only endorse. Such an endorsement stays valid."""
+    endorsers = {
+        row.person_id
+        for row in context.decisions
+        if row.decision == ApprovalDecision.ENDORSED and vars(row)["statement_digest"] == digest
+    }
+    trainers = endorsers.intersection(context.people.authors.other_roles) if endorsers else ()
+    return replace(involvement, cross_reviewers=involvement.cross_reviewers.difference(trainers))
+
+
 def _has_lost_eligibility(person: int, then: EligibleApprovers, now: EligibleApprovers) -> bool:
-    if not any(person in holders for holders in now.holders.values()):
+    if person not in now.people or not any(person in holders for holders in now.holders.values()):
         return True
     if person in now.excluded and person not in then.excluded:
         return True

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
+from dataclasses import replace
 from typing import Final
 
 from catalog.access.involvement import InvolvementDetail
@@ -24,7 +25,9 @@ def get_exclusions(
     Args:
         acceptors: those who can accept a risk, as an approver's delegate can.
     """
+    sole_authors = review.get_sole_authors() - review.reviewers - acceptors
     return {
+        **{pk: approvers.contributions[pk] for pk in sole_authors},
         **dict.fromkeys(review.get_counted_once() - acceptors, COUNTED_ONCE),
         **approvers.excluded,
     }
@@ -41,6 +44,8 @@ def find_missing_approvals(
             template = "{title}: {given} of {required} approvals."
             if review.needs_two_people:
                 template += " An author is unknown, so two people must review."
+            elif review.accepts_substitutes(rule):
+                template += " Its members wrote this part, so one more person must approve."
             elif required > rule.required:
                 template += " Authors cannot be the only approvers of their own commits."
             yield ApprovalNeed.MISSING_APPROVALS(
@@ -50,7 +55,25 @@ def find_missing_approvals(
                 title=rule.title or rule.name,
                 given=given,
                 required=required,
-            ).with_users(approvers.get_names(needed & rule.eligible))
+            ).with_users(approvers.get_names(needed & review.get_candidates(rule)))
+
+
+def suggest_other_requester(
+    review: ReviewProgress, absent: AbstractSet[int] = frozenset(), *, is_import: bool = False
+) -> str:
+    """Return advice if a rule that cannot be met has a member who can only endorse."""
+    short = review.check_feasibility(absent).rules
+    if not any(rule.eligible & review.endorsers for rule in review.rules if rule.name in short):
+        return ""
+    alternatives = (replace(review, endorsers=frozenset({pk})) for pk in review.endorsers)
+    if not all(row.check_feasibility(absent) for row in alternatives):
+        return (
+            "Or withdraw it, and let CI or someone whose approval is not needed register, "
+            "release and request it."
+        )
+    if is_import:
+        return "Or withdraw it, and let the person who first imported these versions import them here too."
+    return "Or withdraw it, and let one person or CI register, release and request it."
 
 
 def find_ineligible_users(

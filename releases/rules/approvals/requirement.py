@@ -6,7 +6,6 @@ from typing import Final, NamedTuple
 
 from catalog.access.involvement import InvolvementDetail
 from releases.approvals.duties.involvement import ChangeInvolvement
-from releases.approvals.eligibility import find_approvers
 from releases.context.change import ChangeContext
 from releases.models import ChangeKind, ChangeRequest
 from releases.policy.document import ApprovalRule, Policy
@@ -88,9 +87,6 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
     if policy.approvals and context.change_request.is_before_deployment and risks.introduced:
         involvement = context.people.with_rebuilt_authors(involvement)
-    if gates.needs_two_people and _has_one_candidate(context, policy, involvement):
-        second = replace(_INDEPENDENT_REVIEW, name="second person")
-        policy = replace(policy, approvals=(*policy.approvals, second))
     skips_rules = _count_required(policy) < usual_count or not policy.approvals
     is_immediate = bool(immediate.layers) and skips_rules
     return ApprovalRequirement(
@@ -161,20 +157,6 @@ def _needs_approver_to_return(context: ChangeContext) -> bool:
     return any(policy.for_change_kind(kind).approvals for kind in ChangeKind)
 
 
-def _has_one_candidate(
-    context: ChangeContext, policy: Policy, involvement: ChangeInvolvement
-) -> bool:
-    """Return whether conditions left a single approver, who cannot be two people."""
-    rules = policy.approvals
-    if not all(rule.reason for rule in rules):
-        return False
-    approvers = find_approvers(
-        context.people.get_members(rules), rules, involvement, (), context.at
-    )
-    review = approvers.start_review(policy, needs_two_people=True)
-    return len({person for rule in review.rules for person in rule.eligible}) == 1
-
-
 def _find_objections(
     context: ChangeContext, gates: GateCheck, lifters: Sequence[int]
 ) -> Iterator[Reason]:
@@ -187,7 +169,7 @@ def _find_objections(
         )
     if context.restored_unapproved:
         yield explain_never_approved(context.restored_unapproved.number)
-    if gates.needs_two_people and not (context.policy and context.policy.approvals):
+    if gates.needs_two_people and not (context.policy and context.policy.has_approval_rules):
         yield ApprovalNeed.SECOND_PERSON("An author is unknown.")
     if lifters:
         reason = ApprovalNeed.LIFTED_BLOCK("Someone involved in this change lifted a block.")

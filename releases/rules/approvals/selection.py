@@ -41,9 +41,12 @@ def select_approval_rules(
             context, gates, layer.for_change_kind(context.kind).approvals, is_standard=is_standard
         )
     rules = combine_rules(rows for name, rows in selected.items() if name not in exempt)
-    if objections and not rules:
+    # A baseline that is limited to its matching rules never replaces the project's approvers.
+    if objections and not any(rule.is_fallback for rule in rules):
         rules = combine_rules(
-            apply_conditions(context, gates, row.approvals) for row in layers.values()
+            (name not in exempt and selected[name])
+            or apply_conditions(context, gates, row.approvals)
+            for name, row in layers.items()
         )
     standard = _combine_results(results, selected) if results else None
     return replace(policy, approvals=rules), standard
@@ -61,6 +64,8 @@ def _combine_results(
             ]
             if results[name].is_standard:  # without the paths, because statements are permanent
                 against.append(ApprovalNeed.RULE_CONDITION())
+        elif rules and not any(rule.is_fallback for rule in rules):
+            against.append(ApprovalNeed.RULE_CONDITION())
         elif rules:
             source = f"The baseline {name}" if name else "The environment's policy"
             against.append(

@@ -9,12 +9,9 @@ from django.urls import reverse
 from releases.context.change import ChangeContext
 from releases.policy.review import ReviewProgress
 from releases.reasons import Blocker, Effect, Reason
+from releases.rules.approvals.explanations import suggest_other_requester
 from releases.rules.credentials import find_unconfirmed_credentials
 from releases.rules.gates.gate_finding import GateFinding
-
-_SAME_PERSON_HINT: Final = (
-    "Or withdraw it, and let one person or CI register, release and request it."
-)
 
 _NAMED_USERS_HINT: Final = "For a rule without roles, add a user to the rule or to its team."
 _FIRST_RELEASE_HINT: Final = (
@@ -41,7 +38,7 @@ def check_policy(
             _NAMED_USERS_HINT
             if any(not rule.roles and rule.name in feasibility.rules for rule in rules)
             else "",
-            _SAME_PERSON_HINT if len(review.endorsers) > 1 else "",
+            suggest_other_requester(review, is_import=bool(context.change_request.imported)),
             _FIRST_RELEASE_HINT if has_whole_history else "",
         ]
         short = [row for row in review.rules if len(row.eligible - review.endorsers) < row.required]

@@ -44,13 +44,13 @@ def exempt_imported_content(
     kept = {step.to.digest for step in steps if is_rollback or not step.changes_content}
     exempt = kept and kept & context.past.imported_digests
     own = set((change_request.imported or {}).get("exempt", ()))
-    accepted = exempt | own if policy.approvals else exempt  # someone has to accept them
+    accepted = exempt | own if policy.has_approval_rules else exempt  # someone must accept them
 
     diff_gates = {gate.name for gate in policy.gates if reads_manifest_diff(gate)}
 
     def is_exempt(finding: GateFinding) -> bool:
         if finding.gate in diff_gates:  # the same images can come with any later configuration
-            return bool(policy.approvals) and all(step.to.digest in own for step in steps)
+            return policy.has_approval_rules and all(step.to.digest in own for step in steps)
         if finding.item is not None:
             return finding.item.artifact_version.digest in accepted
         if finding.gate != KNOWN_AUTHORS_GATE:

@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
+from audit.models import Event
 from audit.verify import gatehouse_verify as verifier
 from catalog.actions.add_identity import add_identity
 from catalog.actions.issue_token import issue_token
@@ -17,6 +18,9 @@ from tests.assurance.controls.test_checks import run_check
 from tests.assurance.packs.pack_builder import assert_released_verifier_accepts
 from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.audit.verify.in_memory_log import entry
+from tests.catalog.protection.helpers import approved
+from tests.releases.approvals.conditions.scenario import ENGINEERING, MixedTeam, rule
+from tests.releases.approvals.duties.helpers import delegate
 from tests.releases.team import Team, author
 from tests.support.api_clients import TokenClient
 
@@ -39,6 +43,44 @@ def test_a_pack_with_a_confirmation_passes_this_verifier_and_the_released_one(
     assert (row["approved_by"], row["confirmed_by"]) == (team.ben.pseudonym, team.ann.pseudonym)
 
     assert_released_verifier_accepts(tmp_path / "pack", "--log-key", pack_builder.vkey)
+
+
+def test_packs_of_approvals_by_authors_of_other_parts_pass_released_verifiers(
+    pack_builder, tmp_path
+):
+    team = MixedTeam("model-and-service", size=2)
+    trainer_approves_image = team.request(team.train(trainer="ben"), team.build("ann"))
+    assert team.approve(trainer_approves_image, team.ben, team.rita) == "queued"
+    team.ship(trainer_approves_image)
+
+    only_reviewer_trained = team.request(team.train(trainer="rita"), team.build("ann"))
+    assert team.approve(only_reviewer_trained, team.rita, team.ben, team.otto) == "queued"
+    team.ship(only_reviewer_trained)
+
+    approved(lambda: delegate(team, team.rita, "risk", team.sam), by=team.rita)
+    delegate_approves = team.request(team.train())
+    assert team.approve(delegate_approves, team.sam) == "queued"
+    team.ship(delegate_approves)
+
+    for check in ("makers-did-not-sign", "requester-did-not-sign", "production-changes-approved"):
+        assert get_findings(check) == []
+    assert [(row.independent, row.exceptions) for row in read_rows()] == [("yes", [])] * 3
+    assert_verified(pack_builder, tmp_path)
+    assert_released_verifier_accepts(tmp_path / "pack", "--log-key", pack_builder.vkey)
+
+
+def test_pack_verifies_if_a_rule_stops_applying_before_the_approvals(pack_builder, tmp_path):
+    team = MixedTeam(approvals=[ENGINEERING, rule("security", gates=["tests"])])
+    request = team.request(team.build("ann", "ben"))
+    # An earlier evaluation of the same statement announced one more rule.
+    request.rules = [*request.rules, {**request.rules[0], "name": "security"}]
+    request.save(update_fields=["rules"])
+    announcements = Event.objects.filter(
+        stream=request.audit_stream, type="releases.awaiting_approval"
+    )
+    team.ship(team.refresh(request))
+    assert announcements.count() == 2
+    assert_verified(pack_builder, tmp_path)
 
 
 def test_the_creator_of_a_release_may_approve_a_rollback_to_it(pack_builder, tmp_path):

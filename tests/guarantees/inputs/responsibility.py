@@ -26,6 +26,13 @@ def shows_responsibility(*names: str):
     return decorate
 
 
+def counts_as_author(user, request) -> bool:
+    """Return whether cross review treats the user as an author, whose approval alone is not enough."""
+    evaluation = evaluate(ChangeContext(request))
+    is_enough = evaluation.review.with_reviewers({user.pk}).quorum.met
+    return user.pk in evaluation.involvement.cross_reviewers and not is_enough
+
+
 def is_excluded(user, request) -> bool:
     """Return whether the user is excluded from approving the request."""
     return user.pk in evaluate(ChangeContext(request)).approvers.excluded

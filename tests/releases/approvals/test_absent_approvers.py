@@ -45,7 +45,7 @@ def test_request_warns_of_upcoming_absence_of_all_approvers(scene):
     make_absence(scene.sofia, 5, 9)
     [notice] = refresh(scene, request).notices
     assert notice.startswith("Too many approvers are absent from 20")
-    assert "no user is eligible for it. Approve before then, or assign a delegate." in notice
+    assert "no user is eligible for it. Approve before then, or assign a delegate " in notice
     approve(request.number, statement_digest=request.statement.digest, by=scene.sofia)
     request.refresh_from_db()
     assert request.state == "queued"

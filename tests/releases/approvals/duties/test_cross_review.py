@@ -65,8 +65,9 @@ def test_without_a_commit_list_no_author_approves_alone(team):
 def test_an_author_does_not_cover_their_own_role(db):
     rules = [*SMALL_TEAM["approvals"], {"name": "security", "roles": ["security"], "required": 1}]
     team = Team(roles=[("ben", "security")], approvals=rules)
-    [blocker] = team.request(team.build("ben")).blocking
-    assert blocker.startswith("An author's commits need approval from someone else. Rule security")
+    request = team.request(team.build("ben"))
+    assert team.approve(request, team.ben, team.ann) == WAITING
+    assert team.approve(request, team.cai) == "queued"
 
 
 def test_an_unknown_author_needs_two_people(team):
@@ -206,6 +207,11 @@ def test_sole_author_is_not_listed_as_eligible(team):
     request = team.request(team.build("ben"))
     [rule] = team.browser(team.ben).get(f"/change-requests/{request.label}/").context["rules"]
     assert "Cai" in str(rule.eligible) and "Ben" not in str(rule.eligible)
+    url = f"/api/v1/change-requests/{request.number}/"
+    [rule] = create_api_client(team.ben).get(url).json()["rules"]
+    assert [row["username"] for row in rule["eligible"]] == ["ann", "cai"]
+    [excluded] = rule["excluded"]
+    assert excluded["username"] == "ben" and "authored a commit" in excluded["why"]
 
 
 def test_point_in_time_view_names_the_second_person(team):

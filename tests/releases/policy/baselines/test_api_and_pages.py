@@ -28,7 +28,8 @@ def test_activate_weaken_and_remove(scene):
     assert (
         created.json().items() >= (body | {"risk_tiers": [], "require_protection": False}).items()
     )
-    assert create_api_client(scene.tom).get(API).json()["results"] == [created.json()]
+    [listed] = create_api_client(scene.tom).get(API).json()["results"]
+    assert listed | {"warnings": []} == created.json()
 
     scene.publish_policy("org", approvals=[])
     weakened = post(scene.admin, policy="org", version=2)
