@@ -40,7 +40,7 @@ def get_baseline_warnings(baseline: BaselinePolicy, user: User) -> list[str]:
 
 
 def describe_blocking_authors(policy: Policy | None, environment: Environment) -> list[str]:
-    """Return at most one warning. Rules that lack approvers whoever commits come first."""
+    """Return a warning for the first group of rules that lacks approvers, or would without one author."""
     if policy is None:
         return []
     place = f"{environment.project.slug}/{environment.name}"

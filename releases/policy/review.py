@@ -291,7 +291,7 @@ class ReviewProgress:
         return frozenset(names)
 
     def _solve(self, rules: Rules) -> Quorum[int]:
-        """Among equally good assignments, prefer one in which nobody counts for their own work."""
+        """Among equally good assignments, prefer one that counts no author for their own work."""
         best = solve_quorum(rules, self.reviewers)
         if not self.scopes and not self.substitutes:
             return best

@@ -26,7 +26,10 @@ def test_policy_can_be_saved_published_and_activated(world, admin):
     assert published.json()["published_by"] == "admin"
     active = admin.put(active_policy_url, {"policy": "strict", "version": 1})
     assert active.json()["digest"] == saved.json()["digest"]
-    assert world.as_("vera").get(active_policy_url).json() == active.json()
+    stored = world.as_("vera").get(active_policy_url).json()
+    [warning] = active.json()["warnings"]
+    assert stored | {"warnings": [warning]} == active.json()
+    assert "would block a change to payments/staging" in warning
     assert world.as_("vera").get(world.at("environments/production/policy/")).status_code == 404
 
 

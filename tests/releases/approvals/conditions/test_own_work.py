@@ -1,10 +1,17 @@
 """Under cross review, people are excluded from their own work only."""
 
-import pytest
+import json
+from datetime import timedelta
 
+import pytest
+from django.utils import timezone
+
+from releases.actions.confirm_waiver import confirm_waiver
+from releases.actions.waive import waive_gate
 from releases.errors import NotAnApprover, SelfApproval
 from releases.models import Approval, ChangeRecord
 from tests.releases.approvals.conditions.scenario import DATABASE, ENGINEERING, MixedTeam
+from tests.releases.approvals.duties.helpers import trivy
 from tests.support.api_clients import create_api_client
 from tests.support.cached_fixtures import cached_fixture
 
@@ -81,7 +88,7 @@ def test_another_member_must_approve_if_there_is_one(team):
     assert team.approve(request, team.otto, team.ann, team.ben) == WAITING
 
 
-def test_only_member_who_requested_is_told_to_let_someone_else_request(team):
+def test_blocker_suggests_another_requester_if_the_only_member_requested(team):
     team.add_member("otto", "developer")
     [blocker] = team.request(migrate(team, "ben"), by=team.otto).blocking
     assert "let CI or someone whose approval is not needed" in blocker
@@ -134,3 +141,30 @@ def test_endorsement_by_a_trainer_from_an_earlier_version_stays_valid(models):
         change_request=request, statement=request.statement, person=models.ben, decision="confirmed"
     )
     assert models.approve(request, models.ann, models.rita) == "queued"
+
+
+def test_waiver_by_the_trainer_needs_a_second_person(models):
+    request = models.request(models.train(accuracy=0.5, trainer="rita"))
+    tomorrow = timezone.now() + timedelta(days=1)
+    waiver = waive_gate(
+        request.number, gate="quality", reason="Known.", expires_at=tomorrow, by=models.rita
+    )
+    assert models.refresh(request).state == "blocked"
+    confirm_waiver(waiver, by=models.ann)
+    assert models.refresh(request).state == WAITING
+
+
+def test_only_member_does_not_accept_a_late_risk_in_their_own_part_alone(team):
+    version = migrate(team)
+    request = team.request(version, not_before=timezone.now() + timedelta(days=1))
+    assert team.approve(request, team.otto, team.ann, team.rita) == "scheduled"
+    team.upload(version, json.dumps(trivy("CVE-2026-1")).encode(), kind="vulnerabilities")
+    assert team.refresh(request).state == WAITING
+    assert team.otto.pk not in request.waiting_for
+    assert team.approve(request, team.rita) == "scheduled"
+
+
+def test_emergency_is_reviewed_by_someone_who_neither_wrote_nor_approved_it(team):
+    request = team.request(migrate(team), kind="emergency", reason="An outage.")
+    team.approve(request, team.otto, team.ann, team.ben)
+    assert team.ship(request).review.owner not in {team.otto, team.ann, team.ben}
