@@ -14,7 +14,7 @@ MLFLOW: Final = "mlflow"
 BEFORE_STARTING_COMMIT_KEY: Final = "before_start"
 """Marks an author whose commits all precede the repository's starting commit."""
 VOUCHED_KEY: Final = "vouched"
-"""Marks a name from a model registry once someone has vouched for the version. It needs no account."""
+"""Marks an unverified name on a version that has a voucher. It can exclude a user, but needs no account."""
 _MAX_FIELD_LENGTH: Final = 254
 
 # Git's author format: Dana Doe <dana@example.com>.

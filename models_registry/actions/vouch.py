@@ -7,14 +7,18 @@ from django.db import transaction
 
 from audit.recording.record import record
 from catalog.access.issuers import get_responsible_user
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, merge_authors, validate_authors
+from catalog.artifacts.authors import (
+    BEFORE_STARTING_COMMIT_KEY,
+    VOUCHED_KEY,
+    merge_authors,
+    validate_authors,
+)
 from catalog.artifacts.job_source import find_contradicting_commit
 from catalog.db.locking import lock_row
 from catalog.db.validation import collect_field_errors, raise_if_errors
 from catalog.errors import DigestConflict, InvalidState
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
-from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.governance import Safeguard, governed
 from models_registry.audit_events import ModelEvent
 from models_registry.models import DigestBasis, ModelVersion, Voucher
@@ -83,8 +87,8 @@ def vouch_for_version(
         build_url=voucher.build_url,
         number_of_authors=len(voucher.authors),
     )
-    if version.artifact_version_id and apply_vouchers(version):
-        enqueue_task(REEVALUATE_PROJECT_TASK, project.pk)
+    if version.artifact_version_id:
+        apply_vouchers(version)
     return voucher, True
 
 
@@ -99,7 +103,9 @@ def _add_job(voucher: Voucher, source: JobSource, by: User) -> None:
     starters = [by.job_starter, *lists["starters"]] if by.job_starter else lists["starters"]
     earlier = [row | {BEFORE_STARTING_COMMIT_KEY: "true"} for row in lists["earlier_authors"]]
     voucher.authors = merge_authors(lists["authors"], [*starters, *earlier])
-    if not voucher.vouched_by.is_person:
+    if voucher.vouched_by.is_person:  # the issuer's claim, which must not alter a change record
+        voucher.authors = [{**author, VOUCHED_KEY: "true"} for author in voucher.authors]
+    else:
         voucher.problem = _explain_unknown_authors(source, by)
 
 

@@ -4,23 +4,23 @@ from django.db.models import Q
 
 from catalog.artifacts.authors import VOUCHED_KEY
 from catalog.db.locking import lock_row
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from models_registry.models import ModelVersion, Voucher
 from models_registry.sync.registration import get_version_authors
 
 
-def apply_vouchers(row: ModelVersion) -> bool:
-    """Update the imported versions with the locked row's digest. Return whether they have vouchers."""
-    vouchers = list_vouchers(row)
-    if not any(voucher.digest in {"", row.digest} for voucher in vouchers):
-        return False
+def apply_vouchers(row: ModelVersion) -> None:
+    """Update the imported versions with the locked row's digest. Call from inside an action."""
+    vouchers = [voucher for voucher in list_vouchers(row) if voucher.digest in {"", row.digest}]
+    if not vouchers:
+        return
     row.vouchers.filter(digest="").update(digest=row.digest)
     copies = ModelVersion.objects.filter(
         model__registry__project=row.model.registry.project_id, artifact_version__digest=row.digest
     )
-    matching = [voucher for voucher in vouchers if voucher.digest in {"", row.digest}]
     for copy in copies.select_related("model__registry", "artifact_version").order_by("pk"):
-        _update_version(copy, matching)
-    return True
+        _update_version(copy, vouchers)
+    enqueue_task(REEVALUATE_PROJECT_TASK, row.model.registry.project_id)
 
 
 def list_vouchers(row: ModelVersion) -> list[Voucher]:

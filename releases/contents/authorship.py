@@ -79,7 +79,7 @@ def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
         credit for credit in credited if not (credit.is_from_skipped_version or credit.is_voucher)
     ]
     exact = [credit for credit in own if _is_exact_match(credit, accounts)]
-    # A name from a registry cannot show who is behind a commit.
+    # An unverified name cannot show who is behind a commit.
     writers = [credit for credit in credited if not is_vouched_name(credit.author)]
     agent_commits = tuple(find_agent_commits(credited, is_bot))
     unknown = [

@@ -313,6 +313,7 @@ def plant_models(world):
         description=TEXT,
     )
     store_plot(imported, f"{MARKER}.png")
+    imported.vouchers.create(vouched_by=imported.artifact_version.registered_by, commit=MARKER)
     imported.earlier_metrics.create(
         metrics=[{"key": MARKER, "value": 1, "step": 0, "at": 0}], parameters={}
     )

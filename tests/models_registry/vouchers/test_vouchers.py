@@ -16,8 +16,10 @@ from models_registry import erasure
 from models_registry.models import ModelVersion, Voucher
 from releases.approvals.duties.involvement import find_model_authors
 from releases.contents.training_commits import find_reviewed_commit
+from releases.models import RecordCorrection
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
+from releases.records.corrections import update_records
 from tests import factories
 from tests.guarantees.inputs.responsibility import counts_as_author, shows_responsibility
 from tests.models_registry.vouchers.scenario import COMMIT, TrainingTeam
@@ -186,6 +188,23 @@ def test_unconfirmed_credential_counts_as_its_issuer(anna):
     response = TokenClient(token).post(f"/api/v1/model-versions/{team.train().pk}/vouchers/", body)
     assert response.json()["vouched_by"] == "rita"
     assert counts_as_author(team.rita, team.request_automatically())
+
+
+def test_unconfirmed_credential_excludes_authors_but_cannot_alter_a_record(anna):
+    team = TrainingTeam(anna, roles=[("ben", "project-admin")])
+    _, token = issue_token(
+        team.ci, name="job", scopes=["read", "artifacts"], by=User.objects.get(pk=team.ben.pk),
+        expires_at=timezone.now() + timedelta(days=1),
+    )  # fmt: skip
+    version = team.train()
+    path, client = f"/api/v1/model-versions/{version.pk}/vouchers/", TokenClient(token)
+    client.post(path, {"source": {"authors": [author("ann"), author("stranger")]}})
+    request = team.request_automatically()
+    assert counts_as_author(team.ann, request)
+    assert team.ship(request).approvals.count() == 1
+    assert client.post(path, {"source": {"authors": [author("rita")]}}).status_code == 201
+    update_records([request.number])
+    assert not RecordCorrection.objects.exists()
 
 
 def test_pipeline_that_only_requests_a_version_does_not_vouch_for_it(team):
