@@ -34,7 +34,7 @@ class JobSourceSerializer(StrictSerializer):
     tag_object = build_tag_object_field()
     authors = _build_authors_field("Those of `commit`, and of all commits after `authors_since`.")
     earlier_authors = _build_authors_field(
-        "Authors from before the project existed. They need no account, but cannot approve either."
+        "Authors from before the project existed. They count as authors, but need no account."
     )
     starters = _build_authors_field("The users who started the job.")
     truncated = serializers.BooleanField(
@@ -113,7 +113,7 @@ class VouchersView(BaseApiView):
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Requires ``register_artifact``. The caller then cannot approve it. Creates no request."""
+        """Requires ``register_artifact``. The caller then counts as its author. Creates no request."""
         version = self._get_version(pk)
         fields = self.validate_body(NewVoucherSerializer)
         voucher, is_new = vouch_for_version(

@@ -13,6 +13,7 @@ from assurance.packs.scope import PackMode, PackScope
 from assurance.packs.signing_key import load_or_create_pack_key
 from audit.verify import gatehouse_verify as verifier
 from catalog.actions.deactivate_user import deactivate_user
+from models_registry.actions.vouch import vouch_for_version
 from models_registry.models import EarlierMetrics
 from releases.actions.validator_findings import raise_finding
 from releases.models import ValidationDocument
@@ -62,8 +63,12 @@ def test_record_is_complete_isolated_and_verifiable(bank, pack_builder, tmp_path
     store_plot(bank.model_project.version(NAME))
     bank.move(2)
     bank.poll()
+    vouch_for_version(bank.model_project.version(NAME), by=person("tom"))
 
     pack, folder = export(pack_builder, tmp_path)
+    first = json.loads((folder / "model/versions.jsonl").read_bytes().splitlines()[-1])
+    assert first["trainer_name"] == "client-reported"
+    assert [row["pseudonym"] for row in first["vouched_for_by"]] == [person("tom").pseudonym]
     assert [path.name for path in folder.glob("model/*.jsonl") if not path.read_bytes()] == []
     assert json.loads((folder / "model/replaced_metrics.jsonl").read_bytes())["value"] == 0.476
     [finding] = read_list(tmp_path, "model_findings")
