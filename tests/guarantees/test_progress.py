@@ -160,12 +160,13 @@ class RandomTeam(MixedTeam):
             if has_enough_people(seats, self.present, {self.absent, name})
         ]
 
-        def rank(name: str) -> tuple[bool, int]:
+        def rank(name: str) -> tuple[bool, int, int]:
             others = [other for other in self.present if other != name]
             is_needed = not has_enough_people(
                 [Seat(seat.members, set()) for seat in seats], [*others, self.absent]
             )
-            return is_needed, sum((name in seat.members) + (name in seat.authors) for seat in seats)
+            rules = sum(name in seat.members for seat in seats)
+            return is_needed, rules, sum(name in seat.authors for seat in seats)
 
         return min(candidates, key=rank, default=None)
 
