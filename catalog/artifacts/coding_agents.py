@@ -17,7 +17,8 @@ _AGENTS: Final = frozenset({
     "noreply@anthropic.com", "claude[bot]",
     "noreply@openai.com", "codex@example.com",
     "cursoragent@cursor.com", "cursoragent",
-    "copilot", "copilot-swe-agent[bot]",
+    "copilot@github.com", "copilot", "copilot-swe-agent[bot]",
+    "github-advanced-security[bot]", "github-code-quality[bot]",  # Copilot Autofix
     "devin-ai-integration[bot]",
     "google-labs-jules[bot]",
 })  # fmt: skip

@@ -30,6 +30,8 @@ def team():
     [
         (["ann noreply@github.com"], False),
         ([f"{DEPENDABOT} noreply@github.com"], False),
+        (["ann copilot@github.com"], False),
+        (["copilot@github.com"], True),
         (["noreply@github.com"], True),
         (["ann", "noreply@github.com"], True),
         (["noreply@anthropic.com noreply@github.com"], True),

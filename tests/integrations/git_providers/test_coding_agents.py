@@ -47,6 +47,9 @@ def commit(sha, *authors):
     [
         ({"email": "198982749+Copilot@users.noreply.github.com"}, True),
         ({"email": "41898282+claude[bot]@users.noreply.github.com"}, True),
+        ({"name": "Copilot <copilot@github.com>"}, True),
+        ({"email": "62310815+github-advanced-security[bot]@users.noreply.github.com"}, True),
+        ({"email": "223894421+github-code-quality[bot]@users.noreply.github.com"}, True),
         ({"name": "Claude <NoReply@Anthropic.com>"}, True),
         ({"login": "devin-ai-integration[bot]"}, True),
         ({"email": "agent@acme.example"}, True),
