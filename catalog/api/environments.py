@@ -52,6 +52,23 @@ class EnvironmentSerializer(serializers.Serializer[Any]):
     )
 
 
+class CreatedEnvironmentSerializer(EnvironmentSerializer):
+    """An environment that was just created."""
+
+    warnings = serializers.SerializerMethodField(
+        help_text="Not empty if a production environment is unprotected."
+    )
+
+    def get_warnings(self, environment: Environment) -> list[str]:
+        if environment.protected or environment.tier != Tier.PRODUCTION:
+            return []
+        warning = (
+            f"{environment.name} is not protected, so one person can change its policy, target or "
+            'approvers. To protect it, update it with "protected": true.'
+        )
+        return [warning]
+
+
 class NewEnvironmentSerializer(StrictSerializer):
     """A new environment. Without a position, it is last in the promotion order."""
 
@@ -118,7 +135,7 @@ class EnvironmentsView(BaseApiView):
         "Create an environment",
         name="environments_create",
         body=NewEnvironmentSerializer,
-        response=EnvironmentSerializer,
+        response=CreatedEnvironmentSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
@@ -128,4 +145,4 @@ class EnvironmentsView(BaseApiView):
         environment = create_environment(
             project, **self.validate_body(NewEnvironmentSerializer), by=self.caller
         )
-        return Response(EnvironmentSerializer(environment).data, status=201)
+        return Response(CreatedEnvironmentSerializer(environment).data, status=201)

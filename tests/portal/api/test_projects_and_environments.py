@@ -89,6 +89,17 @@ def test_invalid_environment_field_is_named_in_errors(world, field, value):
     assert list(response.json()["errors"]) == [field]
 
 
+@pytest.mark.parametrize(
+    ("fields", "is_warned"),
+    [({}, True), ({"protected": True}, False), ({"tier": "staging"}, False)],
+)
+def test_unprotected_production_environment_is_created_with_a_warning(world, fields, is_warned):
+    body = {"name": "europe", "tier": "production"} | fields
+    created = world.as_("oskar").post(world.at("environments/"), body).json()
+    assert created["protected"] == fields.get("protected", False)
+    assert ["europe is not protected" in text for text in created["warnings"]] == [True] * is_warned
+
+
 def test_duplicate_environment_name_or_position_returns_409(world):
     for body in [
         {"name": "staging", "tier": "staging"},
