@@ -15,7 +15,12 @@ from catalog.artifacts.author_accounts import (
     get_identity_keys,
     needs_account,
 )
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, has_own_name, normalize_author
+from catalog.artifacts.authors import (
+    BEFORE_STARTING_COMMIT_KEY,
+    has_own_name,
+    is_vouched_name,
+    normalize_author,
+)
 from catalog.models import ArtifactVersion, IdentityClaim, Project, User, UserKind
 from common.hooks import Hook
 
@@ -57,13 +62,17 @@ class UnmatchedAuthor:
 
 
 def find_unmatched_authors(project: Project) -> list[UnmatchedAuthor]:
-    """Return them most recent first, in a constant number of queries."""
+    """Return them most recent first, in a constant number of queries.
+
+    A name on a version with a voucher needs no account, so it is listed only while someone claims it.
+    """
     lists = (
         ArtifactVersion.objects.filter(artifact__project=project)
         .values_list("authors")
         .annotate(newest=Max("pk"))
     )
     seen: dict[tuple[IdentityKey, ...], tuple[Mapping[str, str], int]] = {}
+    vouched: dict[tuple[IdentityKey, ...], tuple[Mapping[str, str], int]] = {}
     pulls = PROVIDER_AUTHORS.load()(project, "", MAX_AUTHOR_LISTS)
     for authors, newest in (
         *lists.order_by("-newest")[:MAX_AUTHOR_LISTS],
@@ -72,20 +81,18 @@ def find_unmatched_authors(project: Project) -> list[UnmatchedAuthor]:
         for author in authors:
             # Linking the address of GitOps commits would also clear anyone who imitates it.
             if BEFORE_STARTING_COMMIT_KEY not in author and not has_own_name(author):
-                seen.setdefault(tuple(get_identity_keys(author)), (author, newest))
-    accounts = find_accounts({key for keys in seen for key in keys})
-    unmatched = {
-        keys: row
-        for keys, row in seen.items()
-        if keys and accounts.keys().isdisjoint(keys) and needs_account(row[0])
-    }
+                names = vouched if is_vouched_name(author) else seen
+                names.setdefault(tuple(get_identity_keys(author)), (author, newest))
+    all_keys = {key for keys in (*seen, *vouched) for key in keys}
+    accounts = find_accounts(all_keys)
+    claims = find_identity_claims(all_keys - accounts.keys())
+    listed = {keys: row for keys, row in seen.items() if keys and needs_account(row[0])}
+    listed |= {keys: row for keys, row in vouched.items() if not claims.keys().isdisjoint(keys)}
+    unmatched = {keys: row for keys, row in listed.items() if accounts.keys().isdisjoint(keys)}
     versions = ArtifactVersion.objects.select_related("artifact").in_bulk(
         [pk for _, pk in unmatched.values()]
     )
-    claims, users = (
-        find_identity_claims({key for keys in unmatched for key in keys}),
-        _index_members(project),
-    )
+    users = _index_members(project)
     found: dict[IdentityKey, UnmatchedAuthor] = {}
     for keys, (author, pk) in unmatched.items():
         name = normalize_author(author).get("name", "")

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from django.urls import reverse
 
 from catalog.permissions import Permission
+from integrations.git_providers.pending_branches import find_pending_branch_changes
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.approvals.duties.manual_evidence import CONFIRM_OR_UPLOAD_HINT
 from releases.contents.code_reviews import ReviewProblem
@@ -49,7 +50,21 @@ def link_gate(gate: GateResult, detail: ChangeRequestDetail) -> BlockerLink:
         return BlockerLink(
             f"{CONFIRM_OR_UPLOAD_HINT} A second person can confirm it.", url, "View confirmation"
         )
+    if link := _link_pending_branch_change(gate, detail.change_request):
+        return link
     return BlockerLink(gate.satisfied_by, *_get_gate_link(gate, detail))
+
+
+def _link_pending_branch_change(gate: GateResult, request: ChangeRequest) -> BlockerLink | None:
+    if get_gate_params(gate).get("review_problem") != ReviewProblem.NOT_ON_RELEASE_BRANCH:
+        return None
+    changes = list(find_pending_branch_changes(request.project_id).values())
+    if not changes:
+        return None
+    message = f"{gate.satisfied_by} A change to the release branches needs a second person."
+    if len(changes) > 1:
+        return BlockerLink(message, *_get_review_link(gate, request.project.slug))
+    return BlockerLink(message, changes[0].get_absolute_url(), "View pending change")
 
 
 def _get_authors_link(gate: GateResult, request: ChangeRequest) -> tuple[str, str]:

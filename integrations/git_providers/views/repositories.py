@@ -15,6 +15,7 @@ from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.actions.set_release_branches import set_release_branches
 from integrations.git_providers.forms import RepositoryForm
+from integrations.git_providers.pending_branches import find_pending_branch_changes
 from integrations.git_providers.registry import get_git_providers
 
 
@@ -32,10 +33,12 @@ class RepositoriesPage(CredentialFormPage, ProjectPage):
         """List the repositories with their connection status."""
         providers = get_git_providers()
         repositories = list(self.project.repositories.active().with_confirmation())
+        pending = find_pending_branch_changes(self.project.pk) if repositories else {}
         return {
             **super().get_context(),
             "repositories": [
-                (repository, providers[repository.forge].title) for repository in repositories
+                (repository, providers[repository.forge].title, pending.get(repository.pk))
+                for repository in repositories
             ],
             "is_asking": any(
                 not repository.looked_at and not repository.trouble for repository in repositories

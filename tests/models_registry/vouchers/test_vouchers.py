@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from catalog import erasure as catalog_erasure
 from catalog.actions.add_authors import add_authors
+from catalog.actions.identity_claims import claim_identity
 from catalog.actions.issue_token import issue_token
 from catalog.artifacts.unmatched_authors import find_unmatched_authors
 from catalog.errors import DigestConflict, InvalidState, NotPermitted
@@ -125,6 +126,34 @@ def test_linked_or_claimed_name_still_excludes_after_a_voucher(team, is_confirme
         IdentityClaim.objects.create(user=team.rita, kind="mlflow", value="rk")
     team.vouch(team.train("rk"), team.mei)
     assert counts_as_author(team.rita, team.request_automatically())
+
+
+@pytest.mark.parametrize("is_vouched", [False, True])
+def test_pending_claim_to_a_trainers_name_is_shown_before_any_request(team, is_vouched):
+    page, version = "/projects/orders/unmatched-authors/", team.train("RK")
+    claim = claim_identity(team.project, kind="mlflow", value="rk", by=team.rita)
+    if is_vouched:
+        team.vouch(version, team.mei)
+    ann = team.browser(team.ann)
+    assert page in ann.get("/").text
+    assert page not in team.browser(team.rita).get("/").text
+    assert "Match requested by Rita" in ann.get(page).text
+    ann.post(f"{page}claims/{claim.pk}/confirm/")
+    assert not IdentityClaim.objects.exists()
+    assert page not in ann.get("/").text
+
+
+def test_request_shows_the_pending_claim_to_its_trainers_name(team):
+    team.train("rk")
+    request = team.request_automatically()
+    claim_identity(team.project, kind="mlflow", value="rk", by=team.rita)
+    assert "rk, whose username is not verified yet" in team.read(team.refresh(request), team.ann)
+
+
+def test_voucher_of_a_later_version_does_not_hide_an_unmatched_name(team):
+    team.train("rk")
+    team.vouch(team.train("rk"), team.mei)
+    assert [row.value for row in find_unmatched_authors(team.project)] == ["rk"]
 
 
 def test_both_names_count_if_the_tag_was_overwritten(team):

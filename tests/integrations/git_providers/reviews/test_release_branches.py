@@ -34,6 +34,23 @@ def test_review_counts_once_the_commit_reaches_a_release_branch(team, git, tagge
     assert team.sync(tagged).state == "queued"
 
 
+def test_pending_change_is_shown_until_it_is_decided(team, tagged):
+    page = "/projects/orders/repositories/"
+    team.browser(team.admin).post(
+        f"{page}{team.repository.pk}/branches/", {"release_branches": "main, playground"}
+    )
+    change = ConfigChange.objects.get(action="set_release_branches")
+
+    def find_links() -> list[bool]:
+        texts = [team.browser(team.ann).get(path).text for path in (page, "/")]
+        texts.append(team.read(tagged, team.ben))
+        return [f'href="{change.get_absolute_url()}"' in text for text in texts]
+
+    assert find_links() == [True, True, True]
+    approve_config_change(change, by=team.ann)
+    assert find_links() == [False, False, False]
+
+
 def test_widening_takes_two_people_and_applies_to_stored_merges(team, tagged):
     response = team.browser(team.admin).patch(
         f"/api/v1/repositories/{team.repository.pk}/",
