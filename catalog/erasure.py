@@ -88,8 +88,19 @@ def pseudonymize_authors(
     return [{"login": person.pseudonym} if names & _extract_names(row) else row for row in authors]
 
 
+def _erase_in_outside_commits(person: User, author_names: set[str]) -> int:
+    count = 0
+    for row in CommitList.objects.exclude(outside_commits=[]).only("outside_commits").iterator():
+        commits = pseudonymize_commits(row.outside_commits, person, author_names)
+        if commits != row.outside_commits:
+            row.outside_commits = commits
+            row.save(update_fields=["outside_commits"])
+            count += 1
+    return count
+
+
 def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
-    erased = ErasureResult({"authorships": 0})
+    erased = ErasureResult({"authorships": _erase_in_outside_commits(person, author_names)})
     for version in _find_candidate_versions(author_names):
         # A version's authors include those of its commits.
         if (

@@ -179,3 +179,7 @@ class Independence(TextChoices):
     YES = "yes", "Yes"
     NO = "no", "No"
     UNKNOWN = "unknown", "Unknown"
+
+
+PIPELINE_EXECUTOR = "pipeline"
+"""The executor whose deployments a CI job runs."""

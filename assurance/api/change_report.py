@@ -83,6 +83,10 @@ class ReportRowSerializer(serializers.Serializer[Any]):
     confirmed_by = ReportPersonSerializer(many=True)
     tests = serializers.ChoiceField(TestingStatus.choices)
     independent = serializers.ChoiceField(Independence.choices)
+    independence_basis = serializers.CharField(
+        help_text="provider if the Git provider showed who pushed the commits, or else commit_addresses. "
+        "Empty for a rollback, a change without commits and records before 0.7.0."
+    )
     exceptions = ReportExceptionSerializer(many=True)
     notes = serializers.ListField(child=serializers.CharField())
     corrections = serializers.ListField(

@@ -106,6 +106,7 @@ class ReportRow:
     confirmed_by: Sequence[Person] = ()
     tests: TestingStatus = TestingStatus.NOT_CHECKED
     independent: Independence = Independence.UNKNOWN
+    independence_basis: str = ""
     exceptions: Sequence[ChangeException] = ()
     notes: Sequence[str] = ()
     corrections: Sequence[str] = ()

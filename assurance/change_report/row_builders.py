@@ -127,6 +127,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         confirmed_by=[people[row["user"]] for row in record["decisions"] if not row["is_approval"]],
         tests=TestingStatus(record["tests"]),
         independent=Independence(result["independent"]),
+        independence_basis=result.get("basis", ""),
         exceptions=exceptions,
         notes=[note for note, applies in notes.items() if applies],
         corrections=list(dict.fromkeys(describe_corrections(record["result"], corrections))),

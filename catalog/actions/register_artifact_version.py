@@ -78,6 +78,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     earlier_authors: Sequence[Author] = (),
     commits: Sequence[Mapping[str, Any]] = (),
     other_commits: Sequence[str] | None = None,
+    outside_commits: Sequence[Mapping[str, Any]] = (),
     changed_paths: Sequence[str] | None = None,
     paths: Sequence[str] = (),
     tag_object: str = "",
@@ -103,6 +104,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         earlier_authors: the authors up to and including the starting commit.
         commits: the ID, title and optional authors of each commit since the last release, newest first.
         other_commits: the IDs of the remaining commits in that range. If given, the range is exact.
+        outside_commits: those remaining commits with their authors, if none is inside ``paths``.
         changed_paths: all files that differ from ``authors_since``.
         paths: the repository paths that the authors and commits are limited to, if any.
         tag_object: see ``catalog.artifacts.job_source``.
@@ -138,6 +140,8 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         confirmation_ids=list(by.confirmation_ids),
     )
     commit_list = _validate(new_artifact, new_version, authors, commits, truncated=truncated)
+    outside_list, errors = validate_commits(outside_commits, "outside_commits")
+    raise_if_errors(errors)
     add_earlier_authors(new_version, earlier_authors)
     _add_commit_authors(new_version, commit_list, is_earlier=True)
     if new_version.starting_commit:
@@ -152,6 +156,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     history = CommitList(
         commits=commit_list,
         other_commits=None if other_commits is None else list(other_commits),
+        outside_commits=outside_list,
         changed_paths=changed_paths,
     )
     new_version.token_commit = _find_token_commit(new_version, history, tag_object)

@@ -1,13 +1,16 @@
 """Store the values that a project's suggested pipeline is built from."""
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
 from django.db import transaction
 
 from audit.recording.record import record
+from catalog.artifacts.source_paths import clean_paths
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_row
+from catalog.db.validation import apply_changes
 from catalog.errors import InvalidInput
 from catalog.models import Project, User
 from catalog.permissions import Permission, require_permission
@@ -22,7 +25,7 @@ _PATH: Final = re.compile(r"[\w.][\w./+@*-]{0,199}", re.ASCII)
 
 @governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
-def set_pipeline_settings(
+def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
     project: Project,
     *,
     system: str,
@@ -31,9 +34,13 @@ def set_pipeline_settings(
     branch: str = "",
     default_branch: str = "",
     build_store: str = "",
+    files: Sequence[str] = (),
     by: User,
 ) -> Project:
     """Save the values. They take effect only when someone copies the pipeline to the repository.
+
+    Args:
+        files: the repository's files that build and deploy. They count like source paths.
 
     Raises:
         NotPermitted: without ``manage_service_accounts``.
@@ -59,11 +66,17 @@ def set_pipeline_settings(
             "Enter an s3://, gs:// or https:// URL without credentials, or an absolute "
             "folder without spaces.",
         )
-    values = {"system": system, "running_version": running_version, "build_output": build_output}
+    values = {
+        "system": system,
+        "running_version": running_version,
+        "build_output": build_output,
+    }
     values |= {name: value for name, value in optional.items() if value}
-    if values != project.pipeline_settings:
-        changed = {"pipeline_settings": [project.pipeline_settings, values]}
-        project.pipeline_settings = values
+    # No file is removed, because its authors could then approve.
+    all_files = clean_paths("files", sorted({*project.pipeline_files, *files}))
+    if changed := apply_changes(
+        project, {"pipeline_settings": values, "pipeline_files": all_files}
+    ):
         project.save(update_fields=changed)
         record(
             CatalogEvent.PROJECT_CHANGED,

@@ -19,7 +19,7 @@ from catalog.artifacts.authors import MAX_AUTHORS
 from catalog.artifacts.claims import is_confirmed_ci
 from catalog.artifacts.commits import MAX_CHANGED_PATHS, MAX_COMMITS, MAX_OTHER_COMMITS
 from catalog.artifacts.definitions import DEFINED_KINDS
-from catalog.artifacts.source_paths import MAX_PATH_LENGTH, MAX_PATHS
+from catalog.artifacts.source_paths import MAX_COUNTED_PATHS, MAX_PATH_LENGTH
 from catalog.errors import DomainError, NotFound
 from catalog.models import ArtifactKind, ArtifactVersion, User, UserKind
 from catalog.models import TokenScope as Scope
@@ -28,6 +28,7 @@ from catalog.models.quarantine import build_quarantines_sql
 _SOURCE_FIELDS = (
     "repository", "commit", "authors", "authors_since", "commits", "truncated", "build_url",
     "starting_commit", "earlier_authors", "paths", "other_commits", "changed_paths", "tag_object",
+    "outside_commits",
 )  # fmt: skip
 
 
@@ -63,6 +64,13 @@ class CommitSerializer(StrictSerializer):
         required=False,
         max_length=MAX_COMMITS,
         help_text="The commits whose changes it undoes exactly. Only confirmed CI is believed.",
+    )
+    paths = serializers.ListField(
+        child=StrictCharField(max_length=500, allow_blank=True),
+        required=False,
+        max_length=MAX_CHANGED_PATHS,
+        help_text="The files that it changes, as in `changed_paths`. For a merge, only those that it edits "
+        "itself. Without them, its authors count for every approval rule on paths.",
     )
     before_start = serializers.BooleanField(
         required=False, help_text="Whether it is the starting commit or an ancestor of it."
@@ -131,10 +139,17 @@ class SourceSerializer(StrictSerializer):
         "outside `paths`. Sending it, even empty, states that the range comes from Git: the version "
         "is then not assumed to include the previous registration.",
     )
+    outside_commits = serializers.ListField(
+        child=CommitSerializer(),
+        required=False,
+        max_length=MAX_COMMITS,
+        help_text="If no commit is inside `paths`: the commits of `other_commits`, with their authors. "
+        "They count if the whole change has no commit inside.",
+    )
     paths = serializers.ListField(
         child=StrictCharField(max_length=MAX_PATH_LENGTH),
         required=False,
-        max_length=MAX_PATHS,
+        max_length=MAX_COUNTED_PATHS,
         help_text="The repository paths that `authors` and `commits` are limited to. They must cover "
         "the artifact's `source_paths` in the project. Omit them for the whole repository.",
     )

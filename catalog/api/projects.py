@@ -26,6 +26,10 @@ class ProjectSerializer(serializers.Serializer[Any]):
     description = serializers.CharField()
     risk_tier = serializers.ChoiceField(RiskTier.choices)
     source_paths = serializers.DictField(child=serializers.ListField(child=serializers.CharField()))
+    pipeline_files = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="The files of the setup wizard's pipeline. They count in addition to any source paths.",
+    )
     created_at = serializers.DateTimeField()
     archived_at = serializers.DateTimeField(
         allow_null=True, help_text="When the project was archived."

@@ -11,7 +11,7 @@ MAX_COMMITS: Final = 500
 MAX_OTHER_COMMITS: Final = 5000
 MAX_CHANGED_PATHS: Final = 3000
 PEOPLE_FIELDS: Final = ("authors", "committers")
-_OPTIONAL_FIELDS: Final = {*PEOPLE_FIELDS, BEFORE_STARTING_COMMIT_KEY, "reverts"}
+_OPTIONAL_FIELDS: Final = {*PEOPLE_FIELDS, BEFORE_STARTING_COMMIT_KEY, "reverts", "paths"}
 _MAX_TITLE_LENGTH: Final = 300
 
 
@@ -20,20 +20,20 @@ def get_commit_people(commit: Mapping[str, Any]) -> list[dict[str, str]]:
     return [person for field in PEOPLE_FIELDS for person in commit.get(field, ())]
 
 
-def validate_commits(value: Any) -> tuple[list[dict[str, Any]], FieldErrors]:
+def validate_commits(
+    value: Any, field: str = "commits"
+) -> tuple[list[dict[str, Any]], FieldErrors]:
     """Return the commits, newest first, and any validation errors."""
     if not isinstance(value, Sequence) or isinstance(value, str | bytes):
-        return [], {"commits": ["Expected a list of commits."]}
+        return [], {field: ["Expected a list of commits."]}
     if len(value) > MAX_COMMITS:
-        return [], {
-            "commits": [f"Too many commits: {len(value)}. Send only the newest {MAX_COMMITS}."]
-        }
+        return [], {field: [f"Too many commits: {len(value)}. Send only the newest {MAX_COMMITS}."]}
     commits: list[dict[str, Any]] = []
     for index, commit in enumerate(value):
         try:
             commits.append(_parse_commit(commit))
         except InvalidInput as error:
-            return [], {f"commits[{index}]": [error.message]}
+            return [], {f"{field}[{index}]": [error.message]}
     return commits, {}
 
 
@@ -53,6 +53,8 @@ def _parse_commit(value: Any) -> dict[str, Any]:
             commit[field] = people
     if reverts := value.get("reverts"):
         commit["reverts"] = [check_text("reverts", row, max_length=64) for row in reverts]
+    if "paths" in value:
+        commit["paths"] = [check_text("paths", row, max_length=500) for row in value["paths"]]
     if value.get(BEFORE_STARTING_COMMIT_KEY):
         commit[BEFORE_STARTING_COMMIT_KEY] = True
     return commit

@@ -98,6 +98,7 @@ def inherit_history(
         if stored:
             history.commits, history.other_commits = stored.commits, stored.other_commits
             history.changed_paths = stored.changed_paths
+            history.outside_commits = stored.outside_commits or history.outside_commits
     rebuild.authors = merge_authors(previous.authors, rebuild.authors)
     rebuild.authors_named_by = previous.authors_named_by
     rebuild.repository = rebuild.repository or previous.repository

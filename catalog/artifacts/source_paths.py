@@ -14,6 +14,8 @@ from catalog.models.artifact import ARTIFACT_NAME_VALIDATOR
 
 ANY_ARTIFACT: Final = "*"
 MAX_PATHS: Final = 20
+MAX_COUNTED_PATHS: Final = 2 * MAX_PATHS
+"""With the project's pipeline files."""
 MAX_PATH_LENGTH: Final = 300
 _MAX_ARTIFACTS: Final = 200
 
@@ -21,14 +23,14 @@ SourcePaths = Mapping[str, Sequence[str]]
 """Paths by artifact name. No paths means the whole repository."""
 
 
-def clean_paths(field: str, paths: Sequence[str]) -> list[str]:
+def clean_paths(field: str, paths: Sequence[str], limit: int = MAX_PATHS) -> list[str]:
     """Return the distinct paths, sorted and without trailing slashes.
 
     Raises:
         InvalidInput: a path is not a plain path below the repository's root.
     """
-    if len(paths) > MAX_PATHS:
-        raise InvalidInput.for_field(field, f"Use at most {MAX_PATHS} paths per artifact.")
+    if len(paths) > limit:
+        raise InvalidInput.for_field(field, f"Use at most {limit} paths per artifact.")
     cleaned = set()
     for value in paths:
         path = check_text(field, value, max_length=MAX_PATH_LENGTH).strip()
@@ -78,7 +80,8 @@ def check_counted_paths(project: Project, artifact: str, paths: Sequence[str]) -
     Raises:
         InvalidInput: they leave out a part of the repository that counts for the artifact.
     """
-    counted, required = clean_paths("paths", paths), get_paths(project.source_paths, artifact)
+    counted = clean_paths("paths", paths, MAX_COUNTED_PATHS)
+    required = get_paths(project.source_paths, artifact)
     if not covers(counted, required):
         raise InvalidInput.for_field(
             "paths",

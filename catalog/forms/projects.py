@@ -57,8 +57,8 @@ class ProjectSettingsForm(ProjectForm):
         widget=forms.Textarea(attrs={"rows": 3, "autocapitalize": "off", "spellcheck": "false"}),
         help_text=(
             "For a monorepo. One artifact per line, such as “api: services/api, libs”, or * for all "
-            "others. Only commits under these paths count toward its authors. Leave empty to count "
-            "all commits."
+            "others. Only commits under these paths, or to the setup wizard's pipeline file, Dockerfile and "
+            "deploy.sh, count toward its authors. Leave empty to count all commits."
         ),
     )
 

@@ -15,6 +15,8 @@ class CommitList(models.Model):
     """Newest first; see ``catalog.artifacts.commits`` for the fields."""
     other_commits = models.JSONField(null=True, blank=True)
     """The IDs of the commits in the range that are not listed. Null if the client did not say."""
+    outside_commits = models.JSONField(default=list, db_default=[], blank=True)
+    """The commits outside the source paths, with the fields of ``commits``, if none is inside."""
     changed_paths = models.JSONField(null=True, blank=True)
     """The repository's files that differ from the base commit. Null if they are unknown."""
 

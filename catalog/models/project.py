@@ -84,6 +84,8 @@ class Project(models.Model):
     """Repository paths by artifact name; see ``catalog.artifacts.source_paths``."""
     pipeline_settings = models.JSONField(default=dict, db_default={}, blank=True, editable=False)
     """Answers from the setup wizard. Only the suggested pipeline reads them."""
+    pipeline_files = models.JSONField(default=list, db_default=[], blank=True, editable=False)
+    """The wizard's pipeline file, Dockerfile and deploy script. They count besides any source paths."""
     created_at = models.DateTimeField(auto_now_add=True)
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     archived_at = models.DateTimeField(null=True, blank=True, editable=False)

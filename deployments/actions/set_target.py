@@ -27,7 +27,7 @@ from deployments.protection.targets import describe_target, review_target_change
 from deployments.status.observation import TARGET_CHANGED_MESSAGE, end_observation
 from deployments.targets.change_lock import require_no_deployment_in_progress
 from deployments.targets.connection_test import queue_connection_test
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
+from releases.states import PIPELINE_EXECUTOR
 
 MIN_TIMEOUT_SECONDS = 10
 

@@ -9,8 +9,9 @@ from django.utils import timezone
 
 from deployments.executors.pipeline.trigger import get_trigger
 from deployments.models import Deployment, Dispatch
-from releases.clearance.queue_order import PIPELINE_EXECUTOR, RUN_WAITING_WINDOW
+from releases.clearance.queue_order import RUN_WAITING_WINDOW
 from releases.models import Approval, ChangeKind, ChangeRequest
+from releases.states import PIPELINE_EXECUTOR
 
 DISPATCH_TASK: Final = "deployments.dispatch"
 START_DELAY: Final = timedelta(seconds=5)

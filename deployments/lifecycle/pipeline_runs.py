@@ -9,11 +9,12 @@ from deployments.lifecycle import transitions
 from deployments.lifecycle.queue import find_unreported_pipeline_run
 from deployments.models import Deployment, Target
 from deployments.models.target import find_target
-from releases.clearance.queue_order import PIPELINE_EXECUTOR, RUN_WAITING_WINDOW
+from releases.clearance.queue_order import RUN_WAITING_WINDOW
 from releases.clearance.tracking import refresh_clearance
 from releases.models import ChangeRequest
 from releases.reasons import Effect
 from releases.reasons.stored import replace_reasons
+from releases.states import PIPELINE_EXECUTOR
 
 
 def is_deployed_manually(change_request: ChangeRequest) -> bool:

@@ -13,9 +13,8 @@ from common.db.compiled_query import compiled_query, compiled_values
 from deployments.models import Deployment, DeploymentState
 from models_registry.models import ModelVersion
 from releases.changes.queue import DEPLOY_TASK
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.models import ChangeRequest
-from releases.states import OPEN_STATES, ChangeRequestState
+from releases.states import OPEN_STATES, PIPELINE_EXECUTOR, ChangeRequestState
 
 REEVALUATE_ENVIRONMENT_TASK = "releases.reevaluate_environment"
 

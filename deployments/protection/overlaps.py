@@ -20,7 +20,7 @@ from models_registry.clients.naming import split_patterns
 from models_registry.models import RegisteredModel, Registry
 from models_registry.models.registry import DEFAULT_WORKSPACE
 from models_registry.sync.aliases import CHAMPION_ALIAS, has_lost_champion, resolve_alias
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
+from releases.states import PIPELINE_EXECUTOR
 
 _Use = tuple[Environment, Destination]
 

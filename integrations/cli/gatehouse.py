@@ -1864,6 +1864,19 @@ def get_pull_request_title(subject: str, body: str) -> str:
     return f"{title.strip()} ({match[1]})" if match and title else ""
 
 
+def parse_raw_diff(diff: str) -> list[str] | None:
+    """Return the files in the output of ``--raw -z``; None if they exceed the server's limits."""
+    fields = diff.split("\0")
+    paths = [
+        "".join(char if char.isprintable() else "?" for char in path)
+        + ("/" if "160000" in status[1:].split()[:2] else "")  # the mode of a submodule
+        for status, path in zip(fields[::2], fields[1::2])
+    ]
+    is_valid = all(status.startswith(":") for status in fields[::2] if status)
+    is_too_long = any(len(json.dumps(path)) > MAX_PATH_LENGTH for path in paths)
+    return paths if is_valid and not is_too_long and len(paths) <= MAX_CHANGED_PATHS else None
+
+
 def parse_server_time(timestamp: str) -> int:
     """Return an API timestamp in seconds since the epoch."""
     from calendar import timegm
@@ -2024,18 +2037,36 @@ class Checkout:
         diff = self.git(
             "-C", self.root, *_EXACT_HISTORY, "diff-tree", *options, since, self.commit, "--"
         )
-        fields = (diff or "").split("\0")
-        paths = [
-            "".join(char if char.isprintable() else "?" for char in path)
-            + ("/" if "160000" in status[1:].split()[:2] else "")  # the mode of a submodule
-            for status, path in zip(fields[::2], fields[1::2])
-        ]
-        is_too_long = any(len(json.dumps(path)) > MAX_PATH_LENGTH for path in paths)
-        return (
-            {}
-            if diff is None or is_too_long or paths[MAX_CHANGED_PATHS:]
-            else {"changed_paths": paths}
+        paths = None if diff is None else parse_raw_diff(diff)
+        return {} if paths is None else {"changed_paths": paths}
+
+    def add_commit_paths(self, commits: Sequence[dict[str, Any]]) -> None:
+        """Set ``paths`` on the newest commits. For a merge, they are the files that it edits itself."""
+        by_id = {row["id"]: row for row in commits if "before_start" not in row}
+        options = ("-z", "--raw", "--root", "--no-renames", "--ignore-submodules=none")
+        log = (
+            "log",
+            "--no-walk=unsorted",
+            "--no-show-signature",
+            "--format=%x00%x00%H %P",
+            *options,
         )
+        command = ("-C", self.root, *_EXACT_HISTORY, *log)
+        # Git 2.36 and later can repeat a merge of two parents.
+        output = self.git(*command, "--remerge-diff", *by_id, "--") if by_id else ""
+        max_parents = 1 if output is None else 2
+        if output is None:
+            output = self.git(*command, *by_id, "--") or ""
+        remaining = MAX_CHANGED_PATHS
+        for section in output.split("\0\0"):
+            header, _, diff = section.lstrip("\0").partition("\0")
+            commit, *parents = header.split() or [""]
+            paths = parse_raw_diff(diff.lstrip("\n"))
+            if commit not in by_id or paths is None or len(parents) > max_parents:
+                continue
+            if len(paths) <= remaining:
+                by_id[commit]["paths"] = paths
+                remaining -= len(paths)
 
     def _merge_changes_paths(
         self, merge: str, parents: Sequence[str], paths: Sequence[str]
@@ -2131,6 +2162,14 @@ def get_source_paths(project: Mapping[str, Any], artifact: str) -> list[str]:
     """Return the paths that the project has set for an artifact; empty for the whole repository."""
     setting = project.get("source_paths", {})
     return list(setting.get(artifact, setting.get("*", ())))
+
+
+def find_missing_source_paths(
+    checkout: Checkout, project: Mapping[str, Any], paths: Sequence[str]
+) -> list[str]:
+    """Return the paths that do not exist. A repository need not have every file that the wizard adds."""
+    optional = project.get("pipeline_files", ())
+    return checkout.find_missing_paths([path for path in paths if path not in optional])
 
 
 def list_trusted_versions(client: ApiClient, artifact: str, **filters: str) -> Iterable[Any]:
@@ -2304,25 +2343,35 @@ def collect_source_details(
             suggest_running_commit(client, checkout, artifact)
         if start != checkout.commit and checkout.is_ancestor(start, checkout.commit):
             source["starting_commit"] = start
-    paths = get_source_paths(project, artifact)
-    if missing := checkout.find_missing_paths(paths):
-        client.console.warn(
-            f"Counting the authors of the whole repository, because {', '.join(missing)} does not "
-            "exist in this commit. Correct the source paths in the project settings."
-        )
-        paths = []
+    paths = choose_counted_paths(client, checkout, project, artifact)
     source |= describe_commit_range(
         checkout, since, source.get("starting_commit", ""), paths, setters
     )
     if paths and not source["commits"]:
         client.console.warn(
-            f"This version adds no authors, because no commit changed {', '.join(paths)}. To keep "
+            f"The authors of all commits may count, because no commit changed {', '.join(paths)}. To keep "
             "the previous version instead, use release --reuse."
         )
+        source["outside_commits"] = limit_commits(checkout.list_commits(since, ()))
+    checkout.add_commit_paths(source["commits"] or source.get("outside_commits", ()))
     source |= {"paths": paths, "repository": checkout.get_repository_url()}
     source["tag_object"] = checkout.read_job_tag()
     source = {name: value for name, value in source.items() if value or name == "other_commits"}
     return source | checkout.describe_changed_paths(since)
+
+
+def choose_counted_paths(
+    client: ApiClient, checkout: Checkout, project: Mapping[str, Any], artifact: str
+) -> list[str]:
+    """Return the source paths with the pipeline's files; empty for the whole repository."""
+    paths = get_source_paths(project, artifact)
+    if missing := find_missing_source_paths(checkout, project, paths):
+        client.console.warn(
+            f"Counting the authors of the whole repository, because {', '.join(missing)} does not "
+            "exist in this commit. Correct the source paths in the project settings."
+        )
+        return []
+    return sorted({*paths, *project.get("pipeline_files", ())}) if paths else []
 
 
 def suggest_running_commit(client: ApiClient, checkout: Checkout, artifact: str) -> None:
@@ -2393,8 +2442,10 @@ _CORRECTABLE_FIELDS = {
     "source.build_url",
     "source.tag_object",
     "source.changed_paths",
+    "source.outside_commits",
     "source.starting_commit",
 }
+_OPTIONAL_COMMIT_FIELD = re.compile(r"source\.commits\W.*\.(reverts|paths)")
 
 
 def convert_tag_to_version(tag: str) -> str:
@@ -2458,10 +2509,10 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
-    if any(name.endswith(".reverts") for name in rejected):
+    for match in filter(None, map(_OPTIONAL_COMMIT_FIELD.fullmatch, rejected)):
         for commit in body["source"].get("commits", ()):
-            commit.pop("reverts", None)
-    for name in ("build_url", "tag_object", "changed_paths"):
+            commit.pop(match[1], None)
+    for name in ("build_url", "tag_object", "changed_paths", "outside_commits"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)
 
@@ -2486,7 +2537,9 @@ def post_artifact_version(
                     "register --name to choose another."
                 )
                 raise CommandError(error.status, message, error.problem) from error
-            if not any(name in _CORRECTABLE_FIELDS or name.endswith(".reverts") for name in fields):
+            if not (
+                fields & _CORRECTABLE_FIELDS or any(map(_OPTIONAL_COMMIT_FIELD.fullmatch, fields))
+            ):
                 if "rebuild" in rejected and "registered_digest" in error.problem:
                     error.message += " This server does not support --rebuild. Upgrade it."
                 raise
@@ -3057,8 +3110,9 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
     """
     if (short := parse_file_name(name)[0]) and not any(list_trusted_versions(client, name)):
         name = short
-    checkout, paths = Checkout(), get_source_paths(client.get(client.project_path), name)
-    missing = checkout.find_missing_paths(paths) if not checkout.error else []
+    checkout, project = Checkout(), client.get(client.project_path)
+    paths = get_source_paths(project, name)
+    missing = [] if checkout.error else find_missing_source_paths(checkout, project, paths)
     reason = checkout.error or (f"{', '.join(missing)} does not exist" if missing else "")
     if not paths:
         reason = "the project has no source paths for it"

@@ -233,6 +233,8 @@ class ReviewLookup(models.Model):
 
     Attributes:
         commits: the commit of each ``MergeRecord``, newest first.
+        side_commits: the same for the rest of the range, such as a branch that was merged locally. Null
+            if 0.6.0 or earlier read it.
         problem: a ``ReviewProblem``, if they do not explain the whole range.
     """
 
@@ -240,6 +242,7 @@ class ReviewLookup(models.Model):
     base = models.CharField(max_length=64)
     head = models.CharField(max_length=64)
     commits = models.JSONField(default=list)
+    side_commits = models.JSONField(null=True, blank=True)
     problem = models.CharField(max_length=30, blank=True)
     is_final = models.BooleanField(default=False)
     read_at = models.DateTimeField(auto_now=True)

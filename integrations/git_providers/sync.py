@@ -10,11 +10,11 @@ from django.utils import timezone
 from catalog.models import ArtifactVersion
 from deployments.live_state.deployed_versions import get_deployed_states
 from integrations.git_providers.agent_commits import attribute_agent_commits
-from integrations.git_providers.bot_commits import read_bot_commits
 from integrations.git_providers.client import RepositoryClient, ResourceNotFound
 from integrations.git_providers.commit_ranges import ArtifactCommitRange, get_commit_ranges
 from integrations.git_providers.comparison import compare_commits
 from integrations.git_providers.models import Comparison, Repository
+from integrations.git_providers.recorded_commits import read_recorded_commits
 from integrations.git_providers.registry import get_git_providers
 from integrations.git_providers.reviews.sync import (
     check_connection,
@@ -45,7 +45,7 @@ def sync_repository(pk: int) -> None:
             # Comparisons come first: a reviewed change can deploy at once, and is then no longer open.
             _fetch_comparisons(repository, client)
             sync_reviews(repository, client)
-            read_bot_commits(repository, client)
+            read_recorded_commits(repository, client)
         repository.looked_at = timezone.now()
         repository.save(update_fields=["looked_at"])
     except TransientError as error:

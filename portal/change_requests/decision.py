@@ -19,7 +19,6 @@ from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ApprovalRow, build_approval_row
 from portal.change_requests.options import can_unpin, get_waiver_request_rows
 from releases.changes.list_rows import get_approvable_rules, is_listed
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.forms.changes import DecisionForm, RejectForm
 from releases.forms.shown_risks import format_shown_findings
 from releases.forms.validations import ApprovalForm
@@ -30,6 +29,7 @@ from releases.reasons.stored import awaits_review, get_reasons, get_unaccepted_r
 from releases.states import (
     APPROVED_STATES,
     OPEN_STATES,
+    PIPELINE_EXECUTOR,
     TRANSITIONS,
     ChangeRequestState,
     ChangeRequestTransition,

@@ -21,7 +21,6 @@ from releases.actions.composed_releases import compose_model_release, get_or_com
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.contents.deploy_commit import choose_deploy_commit, get_deploy_commit
 from releases.contents.values import store_values
 from releases.contents.values_history import clean_values_source
@@ -48,6 +47,7 @@ from releases.quarantine.lookup import (
 )
 from releases.rules.blockers.rollbacks import check_rollback
 from releases.states import (
+    PIPELINE_EXECUTOR,
     ChangeRequestState,
 )
 from releases.workflow.apply_evaluation import apply_evaluation

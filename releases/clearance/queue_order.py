@@ -7,11 +7,11 @@ from common.db.raw_sql import fetch_rows
 from releases.models import ChangeRequest
 from releases.models.change_request import QUEUE_RANK
 from releases.reasons import Reason, Wait
+from releases.states import PIPELINE_EXECUTOR
 
 _OWN_RANK: Final = QUEUE_RANK.format(kind="cr.kind")
 _OTHER_RANK: Final = QUEUE_RANK.format(kind="other.kind")
 
-PIPELINE_EXECUTOR: Final = "pipeline"
 RUN_WAITING_WINDOW: Final = timedelta(minutes=2)
 """On a pipeline target, a request keeps its place for this long after a run last waited for it."""
 

@@ -51,6 +51,8 @@ class ReleaseAuthors:
     other_roles: Mapping[int, str] = field(default_factory=dict)
     has_only_bots: bool = False
     declared: tuple[AuthorCredit, ...] = ()
+    matches: Sequence[tuple[int, AuthorCredit]] = ()
+    """Each credit that has an account, with the account's ID."""
 
     def as_legacy(self) -> "ReleaseAuthors":
         """Return the authors according to the legacy rule."""
@@ -105,6 +107,7 @@ def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
         ),
         agent_commits=agent_commits,
         declared=tuple(credit for credit in credited if _is_declaration(credit)),
+        matches=matches,
         has_only_bots=not unknown
         and {pk for pk, _ in matches} <= bots
         and (bool(matches) or any(is_dependency_bot(credit.author) for credit in credited)),

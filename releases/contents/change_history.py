@@ -7,7 +7,7 @@ The commits are those reachable from the new version and not from the deployed o
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MLFLOW, has_own_name
 from catalog.artifacts.commits import get_commit_people
@@ -31,6 +31,10 @@ from releases.contents.version_changes import VersionChange
 from releases.contents.version_graph import VersionGraph, VersionNode, walk
 
 Author: TypeAlias = Mapping[str, str] | int | None
+Part: TypeAlias = int | str
+"""A part of a change: the ID of an item's artifact, ``VALUES`` or ``SCRIPTS``."""
+VALUES: Final = "the Helm values"
+SCRIPTS: Final = "the deployment scripts"
 
 
 @dataclass(frozen=True)
@@ -51,6 +55,7 @@ class AuthorCredit:
     """Set instead if this person may have named that commit as the one that runs today."""
     is_voucher: bool = False
     """Whether the user vouched for the version, instead of declaring its authors."""
+    part: Part = ""
 
 
 @dataclass(frozen=True)
@@ -63,6 +68,9 @@ class ChangeHistory:
         claimed_starts: the versions whose commits are counted from an unverified starting commit.
         unlisted_starts: those that do not list the commits up to the repository's starting commit.
         contradicted: the versions that a CI job for another commit registered.
+        included: the versions with a history whose authors count.
+        whole: the others whose authors count, such as models, each with the ID of its item's artifact.
+        returning: the artifacts whose authors count although their commit is deployed.
     """
 
     credits: Sequence[AuthorCredit]
@@ -71,6 +79,12 @@ class ChangeHistory:
     claimed_starts: Sequence[IncludedVersion] = ()
     unlisted_starts: Sequence[IncludedVersion] = ()
     contradicted: Sequence[ArtifactVersion] = ()
+    included: Sequence[IncludedVersion] = ()
+    whole: Sequence[tuple[int, ArtifactVersion]] = ()
+    returning: Collection[int] = ()
+
+    def get_included(self, step: VersionChange) -> list[IncludedVersion]:
+        return [row for row in self.included if row.node.artifact_id == step.to.artifact_id]
 
 
 def find_change_history(
@@ -79,6 +93,7 @@ def find_change_history(
     requests: EarlierRequests | None = None,
     *,
     is_disputed: bool = False,
+    counts_rebuilds: bool = True,
 ) -> ChangeHistory:
     """Return the versions, commits and authors that the release adds to the environment.
 
@@ -86,12 +101,14 @@ def find_change_history(
 
     Args:
         is_disputed: count the authors even if the content was approved there before.
+        counts_rebuilds: whether a new build of a deployed commit keeps that commit's authors.
     """
     # Repeating a report-only deployment is its first approval, so its authors count.
     repeated = list(dict.fromkeys(row.version for row in find_repeated_report_only(steps)))
+    repeated_items = [(version.artifact_id, version) for version in repeated]
     changed = [step for step in steps if step.changes_content_or_commit]
     if not changed:
-        return ChangeHistory(get_credits(repeated), repeated, {})
+        return ChangeHistory(_credit_whole(repeated_items), repeated, {}, whole=repeated_items)
     same = find_same_content([step.to for step in changed])
     graph = changed[0].graph
     # Another registration can be older than the versions that the shared graph has read.
@@ -133,6 +150,9 @@ def find_change_history(
         older := {step.to.artifact_id for step in changed if step.undone} - approved
     ) and _is_protected(environment_id):
         disputed |= older
+    rebuilds = [step for step in changed if step.to.artifact_id in returning - approved]
+    originals = _find_original_builds(rebuilds, graph) if counts_rebuilds else []
+    disputed |= {row.node.artifact_id for row in originals}
     # Authors do not decide alone on the return of such a version, or a quarantined, rejected or retired one.
     unapproved = [
         replace(row, commits=row.listed, is_deployed=False)
@@ -141,10 +161,10 @@ def find_change_history(
         for row in included.values()
         if row.node.artifact_id not in approved
     ]
-    credited = [
-        *get_credits(row for step, row in whole if step.to.artifact_id not in approved),
-        *_credit_included_versions(unapproved, environment_id),
-    ]
+    unapproved += [row for row in originals if row.node.pk not in included]
+    items = [(step.to.artifact_id, row) for step, row in whole]
+    items = [(part, row) for part, row in items if part not in approved]
+    credited = [*_credit_whole(items), *credit_included_versions(unapproved, environment_id)]
     # CI's report for a digest makes up for an earlier one without authors. A claim does not.
     covered = _find_covered_versions(unapproved) | {
         row.pk
@@ -158,14 +178,44 @@ def find_change_history(
         row.pk: row for _, row in registrations
     }
     return ChangeHistory(
-        _merge_credits(credited, {step.to.pk for step in changed}, versions)
-        + get_credits(repeated),
+        _merge_credits(credited, {step.to.pk for step in changed}) + _credit_whole(repeated_items),
         [*versions.values(), *repeated],
         commits,
         [row for row in unapproved if row.names_running_commit],
         [row for row in unapproved if row.omits_earlier_commits],
         [row for row in versions.values() if row.token_commit and row.artifact_id not in approved],
+        included=[row for row in unapproved if not row.is_deployed],
+        whole=[*items, *repeated_items],
+        returning=disputed,
     )
+
+
+def _find_original_builds(
+    steps: Sequence[VersionChange], graph: VersionGraph
+) -> list[IncludedVersion]:
+    """Return the other builds of each new digest's commit: those of CI, and the deployed one."""
+    nodes = []
+    for step in (step for step in steps if step.changes_content and step.to.commit):
+        present = {row.version.pk for row in step.present}
+        nodes += [
+            node
+            for node in graph.nodes.values()
+            if (node.artifact_id, node.commit) == (step.to.artifact_id, step.to.commit)
+            and node.digest != step.to.digest
+            and (node.pk in present or not node.is_claim)
+        ]
+    graph.load_versions(nodes)
+    return [
+        IncludedVersion(
+            node,
+            graph.versions[node.pk],
+            listed=graph.get_commits(node),
+            commits=graph.get_commits(node),
+            is_deployed=False,
+            is_base_deployed=True,
+        )
+        for node in nodes
+    ]
 
 
 def _find_registrations(
@@ -197,7 +247,7 @@ def _is_superseded(version: ArtifactVersion, requested: VersionNode, graph: Vers
     return requested.is_exact and node.has_list and node.commit in graph.get_commit_ids(requested)
 
 
-def _credit_included_versions(
+def credit_included_versions(
     rows: Sequence[IncludedVersion], environment_id: int
 ) -> list[AuthorCredit]:
     own_commits = find_own_commits(commit for row in rows for commit in row.commits)
@@ -272,9 +322,7 @@ def _find_covered_versions(rows: Sequence[IncludedVersion]) -> set[int]:
 
 
 def _merge_credits(
-    credited: Sequence[AuthorCredit],
-    requested: Collection[int],
-    versions: Mapping[int, ArtifactVersion],
+    credited: Sequence[AuthorCredit], requested: Collection[int]
 ) -> list[AuthorCredit]:
     """Return the credits of the requested versions, then one per author of an artifact's skipped ones."""
     own, skipped = [], defaultdict(list)
@@ -284,7 +332,7 @@ def _merge_credits(
             own.append(credit)
         else:
             role = (bool(credit.commits), _is_earlier_author(credit.author), credit.named_commit)
-            skipped[versions[pk].artifact_id, _get_key(credit.author), role].append(credit)
+            skipped[credit.part, _get_key(credit.author), role].append(credit)
     return own + [
         replace(
             group[0],
@@ -301,12 +349,20 @@ def get_credits(versions: Iterable[ArtifactVersion]) -> list[AuthorCredit]:
     return [credit for version in versions for credit in _get_credits(version)]
 
 
+def _credit_whole(items: Iterable[tuple[int, ArtifactVersion]]) -> list[AuthorCredit]:
+    return [
+        replace(credit, part=part) for part, version in items for credit in _get_credits(version)
+    ]
+
+
 def _get_credits(version: ArtifactVersion) -> list[AuthorCredit]:
     trained = version.artifact.kind == ArtifactKind.MODEL
     unnamed = [] if version.vouched_by else [None]
     authors: list[Author] = [*(version.authors or unnamed), *version.authors_named_by]
     vouchers = [
-        AuthorCredit(pk, str(version), version_ids=(version.pk,), is_voucher=True)
+        AuthorCredit(
+            pk, str(version), version_ids=(version.pk,), is_voucher=True, part=version.artifact_id
+        )
         for pk in version.vouched_by
     ]
     return vouchers + [
@@ -315,6 +371,7 @@ def _get_credits(version: ArtifactVersion) -> list[AuthorCredit]:
             str(version),
             was_trained=trained or is_mlflow_user(author),
             version_ids=(version.pk,),
+            part=version.artifact_id,
         )
         for author in authors
     ]

@@ -58,6 +58,13 @@ def is_new_deploy_commit(request: ChangeRequest) -> bool:
     )
 
 
+def select_builds(versions: Iterable[ArtifactVersion]) -> list[ArtifactVersion]:
+    """Return those whose commit a job can run from, newest first."""
+    return list(
+        _get_builds().filter(pk__in=[row.pk for row in versions]).select_related("artifact")
+    )
+
+
 def _list_release_commits(request: ChangeRequest) -> list[str]:
     """Return the commits, newest build first."""
     return list(

@@ -3,22 +3,18 @@
 A request stores the `repository` and `commit` of its values, and the `commits` after `authors_since`.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from django.db.models import Q
 
-from catalog.artifacts.author_accounts import find_accounts, get_identity_keys, needs_account
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
-from catalog.artifacts.coding_agents import is_coding_agent
-from catalog.artifacts.commits import MAX_COMMITS, validate_commits
+from catalog.artifacts.commits import validate_commits
 from catalog.artifacts.job_source import find_contradicting_commit, may_be_same_repository
-from catalog.artifacts.unmatched_authors import ProviderAuthors
 from catalog.db.validation import raise_if_errors
-from catalog.models import ArtifactVersion, Project, User
+from catalog.models import ArtifactVersion, User
 from catalog.models.artifact import REPORTED_BY_CI
-from releases.contents.change_history import AuthorCredit, group_commits_by_person
-from releases.contents.own_commits import find_own_commits
+from releases.contents.change_history import VALUES, AuthorCredit
+from releases.contents.commit_credits import credit_commits, lacks_person
 from releases.models import ChangeRequest
 from releases.models.change_request import IS_FULLY_DEPLOYED
 from releases.state_history.reader import find_last_success, select_last_success
@@ -90,10 +86,10 @@ def find_values_history(request: ChangeRequest) -> ValuesHistory:
     ancestors = {source["authors_since"], *(row["id"] for row in commits)} - {source["commit"]}
     if base not in ancestors:
         gap = "the commits of the Helm values do not continue from the deployed values"
-    elif unnamed := next(filter(_lacks_person, commits), None):
+    elif unnamed := next(filter(lacks_person, commits), None):
         gap = f"commit {unnamed['id'][:8]} of the Helm values names no person"
     paths = source.get("changed_paths") if base and base == source["authors_since"] else None
-    return ValuesHistory(source["repository"], commits, list(_credit_authors(commits)), gap, paths)
+    return ValuesHistory(source["repository"], commits, _credit_authors(commits), gap, paths)
 
 
 def find_original_values_history(rollback: ChangeRequest) -> ValuesHistory:
@@ -103,38 +99,13 @@ def find_original_values_history(rollback: ChangeRequest) -> ValuesHistory:
     if first is None:
         return ValuesHistory()
     if source := first.values_source:
-        return ValuesHistory(credits=list(_credit_authors(source["commits"])))
+        return ValuesHistory(credits=_credit_authors(source["commits"]))
     user = first.requested_by
     author = {"name": user.display_name, "email": user.email}
-    return ValuesHistory(credits=[AuthorCredit(author, VALUES_NAME)] if user.is_person else [])
-
-
-def _credit_authors(commits: Sequence[Mapping[str, Any]]) -> Iterator[AuthorCredit]:
-    earlier = {row["id"] for row in commits if BEFORE_STARTING_COMMIT_KEY in row}
-    for person, ids in group_commits_by_person(commits, find_own_commits(commits)).items():
-        mark = {BEFORE_STARTING_COMMIT_KEY: "true"} if earlier.issuperset(ids) else {}
-        known = tuple(dict.fromkeys(ids)) if len(commits) < MAX_COMMITS else ()
-        yield AuthorCredit(dict(person) | mark, VALUES_NAME, commits=known, latest_commit=ids[0])
-
-
-def _lacks_person(commit: Mapping[str, Any]) -> bool:
-    """Return whether it has no author, or a coding agent without a person."""
-    authors = commit.get("authors", ())
-    if BEFORE_STARTING_COMMIT_KEY in commit or (authors and not any(map(is_coding_agent, authors))):
-        return False
-    keys = {key for author in filter(needs_account, authors) for key in get_identity_keys(author)}
-    return not any(user.is_person for user in find_accounts(keys).values())
-
-
-def find_values_authors(
-    project: Project | None, text: str, limit: int | None
-) -> Iterator[ProviderAuthors]:
-    """Yield the unknown authors of the newest requests with values, which no version may list."""
-    rows = ChangeRequest.objects.filter(
-        values_source__isnull=False, unknown_authors__icontains=text
+    return ValuesHistory(
+        credits=[AuthorCredit(author, VALUES_NAME, part=VALUES)] if user.is_person else []
     )
-    rows = (rows.filter(project=project) if project else rows).exclude(unknown_authors=[])
-    for project_id, version_id, authors in rows.values_list(
-        "project", "release__artifact_versions", "unknown_authors"
-    )[:limit]:
-        yield ProviderAuthors(project_id, version_id, authors or [])
+
+
+def _credit_authors(commits: Sequence[Mapping[str, Any]]) -> list[AuthorCredit]:
+    return list(credit_commits(commits, VALUES_NAME, VALUES))

@@ -1,15 +1,16 @@
 """``ChangeContext``: everything that the rules may know about one change request."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
-from typing import Self
+from typing import Any, Self
 
 from django.db import connection
 from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.utils import timezone
 
 from catalog.artifacts.identity import SameContent, find_same_content, prefetch_same_content
-from catalog.models import ArtifactVersion, UserKind
+from catalog.models import ArtifactVersion, Project, UserKind
 from common.db.compiled_query import compiled_query
 from releases.approvals.duties.involvement import get_recorded_involvement
 from releases.blockers.start_check import DeploymentStartCheck, check_deployment_start
@@ -25,7 +26,9 @@ from releases.contents.deployed_versions import (
     find_possible_versions,
     select_starting_versions,
 )
+from releases.contents.further_commits import FurtherCommits
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.outside_commits import find_outside_commits
 from releases.contents.same_releases import OverlappingRelease, find_overlapping_releases
 from releases.contents.values import changes_values
 from releases.contents.values_history import (
@@ -245,10 +248,33 @@ class ChangeContext:
 
     @fact
     def history(self) -> ChangeHistory:
-        """The versions, commits and authors that the release and the Helm values add."""
-        release, values = self.release_history, self.values_history
-        commits = {**release.commits, **{row["id"]: row["title"] for row in values.commits}}
-        return replace(release, credits=[*release.credits, *values.credits], commits=commits)
+        """The versions, commits and authors that the release, the Helm values and the scripts add."""
+        release, others = self.release_history, [self.values_history, *self.further_commits]
+        titles = {commit["id"]: commit["title"] for row in others for commit in row.commits}
+        credited = [*release.credits, *(credit for row in others for credit in row.credits)]
+        return replace(release, credits=credited, commits={**release.commits, **titles})
+
+    @fact
+    def listed_commits(self) -> list[Mapping[str, Any]]:
+        """The commits that count, with their people, as CI listed them."""
+        sources = [*self.release_history.included, self.values_history, *self.further_commits]
+        return [commit for source in sources for commit in source.commits]
+
+    @fact
+    def further_commits(self) -> list[FurtherCommits]:
+        """The commits that count besides those of the versions' lists and the values."""
+        return [*self.outside_commits, *filter(None, [self.target.scripts])]
+
+    @fact
+    def outside_commits(self) -> list[FurtherCommits]:
+        if self.people.has_earlier_rules:
+            return []
+        return list(find_outside_commits(self.steps, self.release_history))
+
+    @fact
+    def has_repository(self) -> bool:
+        """Whether the project has connected a Git repository."""
+        return any(vars(item).get("has_repository") for item in self.items)
 
     @fact
     def values_history(self) -> ValuesHistory:
@@ -276,6 +302,7 @@ class ChangeContext:
             self.steps,
             self.past.requests,
             is_disputed=self.past.is_return_by_ci,
+            counts_rebuilds=not self.people.has_earlier_rules,
         )
 
     @fact
@@ -293,10 +320,13 @@ class ChangeContext:
 
     @fact
     def commits(self) -> ReleaseCommits:
-        """The same, corrected by the project's Git providers, and with those of the Helm values."""
+        """The same, corrected by the project's Git providers, and with those of the values and scripts."""
         commits = self.commit_provider(self.reported_commits, self._commit_ranges)
         values = self.values_history
-        return commits.including(values.commits, values.repository, "Helm values")
+        commits = commits.including(values.commits, values.repository, "Helm values")
+        for row in self.further_commits:
+            commits = commits.including(row.commits, row.repository, row.name)
+        return commits
 
     @property
     def _commit_ranges(self) -> list[tuple[ArtifactVersion, int | None]]:
@@ -357,7 +387,13 @@ def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
         commit=OuterRef("artifact_version__commit"),
     )
     items = ReleaseItem.objects.filter(release=release_id)
-    return items.annotate(is_only_build=~Exists(others)).order_by("id")
+    connected = Project.objects.filter(
+        pk=OuterRef("artifact_version__artifact__project"),
+        repositories__isnull=False,
+        repositories__ended_at=None,
+    )
+    items = items.annotate(is_only_build=~Exists(others), has_repository=Exists(connected))
+    return items.order_by("id")
 
 
 @compiled_query()

@@ -5,16 +5,16 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from catalog.models import ArtifactKind, ArtifactVersion
+from releases.contents.change_history import SCRIPTS, VALUES, Part
 from releases.contents.changed_paths import Paths, find_changed_paths, join_paths
 from releases.contents.code_reviews import ReviewProblem
 from releases.contents.locations import changes_repository
 from releases.contents.past_decisions import find_repeated_report_only
+from releases.contents.version_changes import VersionChange
 from releases.context.fact import FactGroup, fact
 from releases.policy.document.conditions import CONFIGURATION_KIND
 
 _INCOMPLETE_MERGES: Final = {ReviewProblem.TRUNCATED, ReviewProblem.DIVERGED}
-_VALUES: Final = "the Helm values"
-_SCRIPTS: Final = "the deployment scripts"
 
 
 class ChangedPart(NamedTuple):
@@ -23,11 +23,13 @@ class ChangedPart(NamedTuple):
     Attributes:
         label: completes "It changes …", and is the key in ``DifferenceFacts.paths``.
         names: those by which a condition can select its artifact.
+        sources: the parts of the history whose authors wrote it.
     """
 
     label: str
     kind: str = CONFIGURATION_KIND
     names: tuple[str, ...] = ()
+    sources: tuple[Part, ...] = ()
 
 
 class DifferenceFacts(FactGroup):
@@ -50,7 +52,10 @@ class DifferenceFacts(FactGroup):
     @fact
     def parts(self) -> list[ChangedPart]:
         """Empty for a redeployment."""
-        parts = [*map(_describe_item, self.items), *map(ChangedPart, self.configuration)]
+        parts = [
+            *map(_describe_item, self.items),
+            *map(self._describe_configuration, self.configuration),
+        ]
         warnings = (self._change.change_request.delivery or {}).get("warnings")
         if warnings and any(
             part.kind in {CONFIGURATION_KIND, ArtifactKind.CHART} for part in parts
@@ -59,16 +64,24 @@ class DifferenceFacts(FactGroup):
             parts.append(ChangedPart("a reference to a model", ArtifactKind.MODEL))
         return parts
 
+    def _describe_configuration(self, label: str) -> ChangedPart:
+        moved = [step.to.artifact_id for step in self._new_commits] if label == SCRIPTS else []
+        return ChangedPart(label, sources=(label, *moved))
+
+    @fact
+    def _new_commits(self) -> list[VersionChange]:
+        """The items that keep their content, but come with another commit."""
+        commits = {"", *(version.commit for version in self.items)}
+        steps = [step for step in self._change.steps if step.changes_content_or_commit]
+        return [step for step in steps if step.to.commit not in commits]
+
     @fact
     def configuration(self) -> list[str]:
         """The labels of what changes besides the items."""
-        change, commits = self._change, {"", *(version.commit for version in self.items)}
-        has_new_commit = any(
-            step.to.commit not in commits for step in change.steps if step.changes_content_or_commit
-        )
+        change = self._change
         changes = {
-            _VALUES: change.changes_values,
-            _SCRIPTS: has_new_commit or change.target.runs_new_commit,
+            VALUES: change.changes_values,
+            SCRIPTS: self._new_commits or change.target.runs_new_commit or change.target.scripts,
             "the manifests": change.target.dry_run and change.target.dry_run.side_effects,
         }
         return [label for label, is_changed in changes.items() if is_changed]
@@ -78,14 +91,15 @@ class DifferenceFacts(FactGroup):
         """The changed repository paths, by the label of their part."""
         change, found = self._change, defaultdict(list)
         for version, paths in self.item_paths:
-            found[_describe_item(version).label if version in self.items else _SCRIPTS].append(
-                paths
-            )
+            found[_describe_item(version).label if version in self.items else SCRIPTS].append(paths)
         if change.target.runs_new_commit:
-            found[_SCRIPTS].append(None)
+            found[SCRIPTS].append(None)
+        elif scripts := change.target.scripts:
+            listed = [commit.get("paths") for commit in scripts.commits]
+            found[SCRIPTS].append(None if scripts.gap or not listed else join_paths(listed))
         if change.changes_values and not change.restored:
             is_claim = change.people.get_issuers(change.change_request.confirmation_ids)
-            found[_VALUES].append(
+            found[VALUES].append(
                 None if is_claim else join_paths([change.values_history.changed_paths])
             )
         return {label: join_paths(groups) for label, groups in found.items()}
@@ -122,4 +136,4 @@ def _describe_item(version: ArtifactVersion) -> ChangedPart:
     artifact = version.artifact
     names = filter(None, (artifact.name, version.file_name, *artifact.registry_names))
     label = f"the {artifact.get_kind_display().lower()} {artifact.display_name}"
-    return ChangedPart(label, artifact.kind, tuple(names))
+    return ChangedPart(label, artifact.kind, tuple(names), (artifact.pk,))

@@ -149,7 +149,7 @@ class ExposureFacts(FactGroup):
         people = self._change.people
         if not (uploaders := people.get_uploaders(reports)):
             return set()
-        involvement = people.with_rebuilt_authors(people.involvement)
+        involvement = people.involvement
         return {
             row
             for row in reports

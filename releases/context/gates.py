@@ -19,6 +19,7 @@ from releases.context.gate_inputs import (
     reads_card,
     reads_validation,
 )
+from releases.context.loaders.code_reviewers import ReviewerMatcher
 from releases.context.loaders.code_reviews import CodeReviews, load_code_reviews
 from releases.context.loaders.prior_runs import PriorRun, load_prior_runs
 from releases.evidence.current_reports import CurrentReports, load_current_reports
@@ -158,6 +159,13 @@ class GateFacts(FactGroup):
     @fact
     def code_reviews(self) -> CodeReviews:
         return load_code_reviews(self._change)
+
+    @fact
+    def reviewer_matcher(self) -> ReviewerMatcher:
+        change = self._change
+        return ReviewerMatcher(
+            self.code_reviews.accounts, change.history.credits, change.people.delegations
+        )
 
     @fact
     def prior_runs(self) -> dict[int, list[dict[str, PriorRun]]]:

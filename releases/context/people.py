@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from django.db.models import QuerySet, prefetch_related_objects
 
+from catalog.access.delegations import Delegations, load_delegations
 from catalog.access.issuers import find_issuers
 from catalog.models import ArtifactVersion, ConfigChange, User, UserKind
 from catalog.permissions import Permission, has_permission
@@ -17,14 +18,20 @@ from releases.approvals.duties.involvement import (
 )
 from releases.approvals.members import EnvironmentMembers, load_members
 from releases.contents.authorship import ReleaseAuthors, match_authors
-from releases.contents.change_history import find_change_history, get_credits
+from releases.contents.change_history import SCRIPTS, AuthorCredit, find_change_history
 from releases.contents.claims import Claim, get_new_versions
+from releases.contents.mergers import remove_mergers
+from releases.contents.stored_summary import get_summary
 from releases.contents.version_changes import VersionChange
 from releases.context.fact import FactGroup, fact
 from releases.context.loaders.author_gaps import find_author_gaps
+from releases.context.loaders.history_gaps import find_history_gaps
+from releases.context.loaders.matched_authors import Work, list_work, select_matching
+from releases.context.loaders.provider_authors import ProviderAuthors, load_provider_authors
 from releases.models import Evidence
 from releases.policy.document import ApprovalRule
 from releases.policy.document.conditions import RuleCondition
+from releases.states import APPROVED_STATES, STARTED_STATES
 
 if TYPE_CHECKING:
     from releases.context.change import ChangeContext
@@ -100,22 +107,43 @@ class PeopleFacts(FactGroup):
 
     @fact
     def authors(self) -> ReleaseAuthors:
-        """The listed authors, and an unknown one for each of ``author_gaps``."""
-        listed, gaps = self.listed_authors, self.author_gaps
+        """The listed authors, those whom the Git provider shows, and an unknown one for each gap."""
+        listed, provider, gaps = self.listed_authors, self.provider, self.author_gaps
+        has_writer = any(row.user.is_person for row in provider.writers)
         return replace(
             listed,
+            known={**provider.known, **listed.known},
             unknown=(*listed.unknown, *gaps),
-            unmatched=(*listed.unmatched, *({} for _ in gaps)),
-            has_only_bots=listed.has_only_bots and not gaps,
+            unmatched=(*listed.unmatched, *(provider.gaps.get(gap, {}) for gap in gaps)),
+            has_only_bots=listed.has_only_bots and not (gaps or has_writer),
         )
 
     @fact
     def author_gaps(self) -> list[str]:
-        return list(find_author_gaps(self._change))
+        """Why an author may be missing. Each makes a second person necessary, and none blocks."""
+        change = self._change
+        return [*find_author_gaps(change), *find_history_gaps(change), *self.provider.gaps]
 
     @fact
     def listed_authors(self) -> ReleaseAuthors:
-        return match_authors(self._change.history.credits)
+        return match_authors(self._without_mergers(self._change.history.credits))
+
+    @fact
+    def provider(self) -> ProviderAuthors:
+        return load_provider_authors(self._change)
+
+    def _without_mergers(self, credited: Sequence[AuthorCredit]) -> Sequence[AuthorCredit]:
+        merged = self.provider.pull_request_commits
+        return remove_mergers(credited, merged, self._change.listed_commits) if merged else credited
+
+    @fact
+    def has_earlier_rules(self) -> bool:
+        """Whether it has approvals from 0.6.0 or earlier, which counted fewer people as authors."""
+        change, request = self._change, self._change.change_request
+        summary = get_summary(request)
+        if change.is_new or (summary and not summary.has_earlier_rules):
+            return False
+        return bool(change.decisions) or request.state in (*APPROVED_STATES, *STARTED_STATES)
 
     def get_authors_of(self, steps: Sequence[VersionChange]) -> ReleaseAuthors:
         """Return the authors of some artifacts and of the Helm values."""
@@ -125,19 +153,26 @@ class PeopleFacts(FactGroup):
             steps,
             change.past.requests,
             is_disputed=change.past.is_return_by_ci,
+            counts_rebuilds=not self.has_earlier_rules,
         )
-        return match_authors([*history.credits, *change.values_history.credits])
+        credited = [*history.credits, *change.values_history.credits]
+        parts = {SCRIPTS, *(step.to.artifact_id for step in steps)}
+        credited += [
+            row for rows in change.further_commits if rows.part in parts for row in rows.credits
+        ]
+        return match_authors(self._without_mergers(credited))
 
     def get_authors_matching(self, condition: RuleCondition) -> frozenset[int] | None:
         """Return the users who wrote or trained what a rule's condition matches; None if unknown."""
-        change = self._change
-        parts = change.differences.parts
-        matched = [part for part in parts if condition.matches_item(part.kind, part.names)]
-        if condition.paths or condition.gates or not all(part.names for part in matched):
-            return None
-        names = {part.names[0] for part in matched}
-        steps = [step for step in change.steps if step.to.artifact.name in names]
-        return frozenset(self.get_authors_of(steps).known) if steps else None
+        return select_matching(self._change, condition)
+
+    @fact
+    def work(self) -> list[Work]:
+        return list(list_work(self._change))
+
+    @fact
+    def delegations(self) -> Delegations:
+        return load_delegations(self._change.project.pk)
 
     @fact
     def legacy_approvers(self) -> set[int] | None:
@@ -162,28 +197,8 @@ class PeopleFacts(FactGroup):
             self.authors,
             self.legacy_approvers or set(),
             get_issuers=self.get_issuers,
+            delegations=self.delegations,
             cross_review=bool(change.policy and change.policy.cross_review),
-        )
-
-    @fact
-    def rebuilt_authors(self) -> set[int]:
-        """The authors of deployed commits that the change builds again. Its history has no such commit."""
-        change = self._change
-        rebuilt = [
-            build
-            for step in (() if change.restored else change.steps)
-            if any(row.version.commit == step.to.commit for row in step.present)
-            for build in change.past.other_builds.get(step.to, ())
-        ]
-        return set(match_authors(get_credits(rebuilt)).known) if rebuilt else set()
-
-    def with_rebuilt_authors(self, involvement: ChangeInvolvement) -> ChangeInvolvement:
-        """Return who cannot decide alone about the change's serious risks."""
-        policy = self._change.policy
-        return involvement.with_authors(
-            self.rebuilt_authors,
-            "wrote the commit that this release rebuilds",
-            cross_review=bool(policy and policy.cross_review),
         )
 
     @fact

@@ -3,15 +3,21 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from releases.contents.deploy_commit import is_new_deploy_commit
+from catalog.models import ArtifactVersion
+from releases.contents.deploy_commit import is_new_deploy_commit, select_builds
 from releases.contents.diffs import load_diff
+from releases.contents.further_commits import FurtherCommits
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.locations import VersionPair, find_relocated_labels
+from releases.contents.script_commits import find_script_commits
 from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.context.dry_run import DryRun, get_target_dry_run, needs_diff
 from releases.context.fact import FactGroup, fact
 from releases.history.model_additions import select_additions
 from releases.history.stored_changes import DeployedItem
 from releases.hooks import STATEMENT_TARGET, TARGET_NOT_APPLIED, TARGET_OBSTACLES
+from releases.state_history.reader import find_last_success
+from releases.states import PIPELINE_EXECUTOR
 
 
 class TargetFacts(FactGroup):
@@ -89,3 +95,41 @@ class TargetFacts(FactGroup):
         changes = [state.after, *(state.sources[pk] for pk in restoration.artifact_ids)]
         built = {version.commit for version in self._change.versions}
         return request.commit not in built | {change.commit for change in changes}
+
+    @fact
+    def script_commit(self) -> str:
+        """The commit that a deployment job runs from, unless the history of an item covers it."""
+        change, request = self._change, self._change.change_request
+        if self.runs_new_commit:
+            return request.commit
+        has_job = request.commit or self.description.get("executor") == PIPELINE_EXECUTOR
+        if not has_job or request.imported or change.restored:
+            return ""
+        built = [row for row in change.versions if row.commit]
+        code = {row.commit for row in built if row.artifact.kind not in NON_CUMULATIVE_KINDS}
+        if all(row.commit in code for row in built):
+            return ""
+        commit = request.commit or next((row.commit for row in self._builds), "")
+        is_model_commit = any(row.commit == commit for row in self._builds) and commit not in code
+        return commit if is_model_commit else ""
+
+    @fact
+    def _builds(self) -> list[ArtifactVersion]:
+        return select_builds(self._change.versions)
+
+    @fact
+    def deployed_commit(self) -> str:
+        """The commit that the last successful deployment ran from."""
+        request = self._change.change_request
+        before = request.pk if request.deployed_at else None
+        state = find_last_success(request.environment_id, before=before)
+        return state.commit if state else ""
+
+    @fact
+    def scripts(self) -> FurtherCommits | None:
+        """What ``script_commit`` adds to the deployed commit."""
+        change, commit = self._change, self.script_commit
+        if not commit or change.people.has_earlier_rules or commit == self.deployed_commit:
+            return None
+        build = next((row for row in self._builds if row.commit == commit), None)
+        return find_script_commits(change.change_request, commit, build, self.deployed_commit)

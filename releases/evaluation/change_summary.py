@@ -7,9 +7,11 @@ from typing import Any, Final
 from catalog.artifacts.author_accounts import get_identity_keys, needs_account
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
+from releases.contents.change_history import is_mlflow_user
 from releases.contents.parties import Origin, Party
+from releases.contents.stored_summary import AuthorSource, StoredSummary
+from releases.context.change import ChangeContext
 from releases.evaluation.result import ChangeRequestEvaluation
-from releases.evaluation.stored_summary import StoredSummary
 from releases.rules.failed_reports import FailedReport, find_failed_reports
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict, TestingStatus
@@ -25,10 +27,11 @@ SUPPORTING_KINDS: Final = (ArtifactKind.CHART, ArtifactKind.DATASET)
 def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
     """Return the value of ``ChangeRequest.summary``."""
     context = evaluation.context
-    commits, versions = (
-        context.history.commits,
-        sorted(context.history.versions, key=lambda row: row.pk),
-    )
+    commits, provider = context.history.commits, context.people.provider
+    further = context.further_commits
+    listing = {*context.history.versions, *(version for row in further for version in row.versions)}
+    versions = sorted(listing, key=lambda row: row.pk)
+    written = {(row.user.pk, row.merge.commit) for row in provider.writers}
     return StoredSummary(
         commits=list(islice(commits, MAX_COMMITS)),
         commit_count=len(commits),
@@ -47,32 +50,53 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         has_values_commits=bool(context.values_history.commits),
         is_rollback=context.restored is not None,
         origins=list(_find_origins(evaluation)),
+        further_commits=[commit["id"] for row in further for commit in row.commits],
+        provider_commits=sorted(map(list, written)),
+        mergers=sorted({user.pk for user in provider.mergers}),
+        author_source=_get_author_source(context),
+        lookups=provider.lookups,
+        has_earlier_rules=context.people.has_earlier_rules,
     ).serialize()
 
 
+def _get_author_source(context: ChangeContext) -> str:
+    provider = context.people.provider
+    if provider.is_unread:
+        return AuthorSource.UNREAD
+    if not provider.rests_on_addresses:
+        return AuthorSource.PROVIDER
+    has_commit_authors = any(
+        isinstance(credit.author, Mapping) and not is_mlflow_user(credit.author)
+        for credit in context.history.credits
+    )
+    return AuthorSource.ADDRESSES if has_commit_authors else ""
+
+
 def _find_origins(evaluation: ChangeRequestEvaluation) -> Iterator[Origin]:
-    """Yield the merges that the code review gate has read, if all their authors have accounts."""
-    if not (review := evaluation.gate_check.code_review):
-        return
-    reviews = evaluation.context.gates.code_reviews
-    checked = {pull["number"] for pull in review["pull_requests"]}
-    problems = {problem["commit"] for problem in review["problems"]}
+    """Yield the merges that the Git provider has shown, if all their authors have accounts."""
+    context, review = evaluation.context, evaluation.gate_check.code_review
+    merges = {merge.commit: merge for merge in context.people.provider.merges}
+    accounts, reviewed = dict(context.people.provider.accounts), set()
+    if review:
+        reviews = context.gates.code_reviews
+        merges |= {merge.commit: merge for _, source in reviews.ranges for merge in source.merges}
+        accounts |= reviews.accounts.users
+        checked = {pull["number"] for pull in review["pull_requests"]}
+        reviewed = {commit for commit, merge in merges.items() if merge.number in checked}
+        reviewed -= {problem["commit"] for problem in review["problems"]}
 
     def find_users(author: Mapping[str, str]) -> list[Party]:
-        users = reviews.accounts.users
-        return [{"user": users[key].pk} for key in get_identity_keys(author) if key in users]
+        return [{"user": accounts[key].pk} for key in get_identity_keys(author) if key in accounts]
 
-    for _, source in reviews.ranges:
-        for merge in source.merges:
-            writers = [find_users(author) for author in merge.authors if needs_account(author)]
-            is_reviewed = merge.number in checked and merge.commit not in problems
-            if (is_reviewed or merge.has_known_pushers) and all(writers):
-                yield {
-                    "commits": merge.commits,
-                    "writers": [user for users in writers for user in users],
-                    "merged_by": find_users({"login": merge.merged_by}),
-                    "is_reviewed": is_reviewed,
-                }
+    for commit, merge in merges.items():
+        writers = [find_users(author) for author in merge.authors if needs_account(author)]
+        if (commit in reviewed or merge.has_known_pushers) and all(writers):
+            yield {
+                "commits": merge.commits,
+                "writers": [user for users in writers for user in users],
+                "merged_by": find_users({"login": merge.merged_by}),
+                "is_reviewed": commit in reviewed,
+            }
 
 
 def get_test_status(evaluation: ChangeRequestEvaluation) -> TestingStatus:

@@ -1,5 +1,6 @@
 """Find the commits of each author of a change, in the lists that CI reported."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, TypeAlias
 
@@ -17,7 +18,7 @@ from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.parties import Party
-from releases.evaluation.stored_summary import StoredSummary, get_summary
+from releases.contents.stored_summary import AuthorSource, StoredSummary, get_summary
 from releases.models import ChangeRecord, ChangeRequest, CommitLookup
 from releases.records.authorship import Accounts, Authorship, identify, is_unknown
 from releases.records.independence import get_bot_commits
@@ -45,7 +46,7 @@ def list_authors(
     parties: dict[str, Party] = {_get_key(party): party for party in unknown}
     parties |= {_get_key({"user": pk}): {"user": pk} for pk in summary.authors}
     unlisted, own = set(), {key: set[str]() for key in parties}
-    commits = {key: set[str]() for key in parties}
+    commits = _group_provider_commits(summary)
     for author, commit, is_first in _iter_authors(summary, request, versions):
         party = identify(author, {})
         if not party or _get_key(party) not in parties:
@@ -57,7 +58,7 @@ def list_authors(
             parties.setdefault(_get_key(party), party)
         if party and (key := _get_key(party)) in parties:
             parties[key] |= party
-            commits.setdefault(key, set()).add(commit)
+            commits[key].add(commit)
             own.setdefault(key, set()).update([commit] if is_first else ())
             unlisted |= set() if commit else {key}
     for key, party in parties.items():
@@ -66,6 +67,13 @@ def list_authors(
         if party.get("is_bot") or "identity" in party:
             party["own_commits"] = sorted(own[key])
     return list(parties.values())
+
+
+def _group_provider_commits(summary: StoredSummary) -> defaultdict[str, set[str]]:
+    commits = defaultdict(set)
+    for user, commit in summary.provider_commits:
+        commits[_get_key({"user": user})].add(commit)
+    return commits
 
 
 def list_skipped_authors(
@@ -86,13 +94,18 @@ def list_skipped_authors(
 def list_lookups(
     record: ChangeRecord, authorship: Authorship, versions: Sequence[ArtifactVersion]
 ) -> Iterator[CommitLookup]:
-    """Yield the commits of bots, and of those who may only have merged, that the provider has not shown."""
+    """Yield the commits that the provider has not shown, and that could change the result.
+
+    Without a connection, those are the commits of bots and of people who may only have merged.
+    """
     if authorship["is_rollback"] or not authorship["decisions"]:
         return
     listed = {
         commit["id"]: (commit, url) for commit, url in iter_commits(record.change_request, versions)
     }
     wanted = get_bot_commits(authorship)
+    if authorship.get("author_source") == AuthorSource.UNREAD:
+        wanted.update(*(party.get("commits", ()) for party in authorship["authors"]))
     for party in authorship["authors"]:
         ids = party.get("commits", ())
         if not is_unknown(party) and all(
@@ -111,10 +124,12 @@ def iter_commits(
     request: ChangeRequest, versions: Iterable[ArtifactVersion]
 ) -> Iterator[tuple[Commit, str]]:
     """Yield the commits of the versions and of changed Helm values, each with its repository."""
-    yield from (
-        (commit, version.repository) for version in versions for commit in get_commits(version)
-    )
     source, summary = request.values_source, get_summary(request)
+    further = set(summary.further_commits if summary else ())
+    for version in versions:
+        yield from ((commit, version.repository) for commit in get_commits(version))
+        outside = version.commit_list.outside_commits if hasattr(version, "commit_list") else ()
+        yield from ((commit, version.repository) for commit in outside if commit["id"] in further)
     if source and summary and summary.has_values_commits:
         yield from ((commit, source["repository"]) for commit in source["commits"])
 

@@ -28,6 +28,7 @@ class Authorship(TypedDict):
         cross_reviewed: the authors whose work the met rules had other people approve.
         required: the number of approvals that the policy asked for.
         is_reviewed: whether every commit passed the code review gate.
+        author_source, mergers: see ``StoredSummary``. Records before 0.7.0 lack them.
     """
 
     authors: list[Party]
@@ -42,6 +43,8 @@ class Authorship(TypedDict):
     is_rollback: bool
     is_import: bool
     is_report_only: bool
+    author_source: NotRequired[str]
+    mergers: NotRequired[list[int]]
 
 
 def identify(author: Mapping[str, str], accounts: Accounts) -> Party:

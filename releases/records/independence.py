@@ -3,9 +3,10 @@
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from itertools import combinations
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 from releases.contents.parties import Origin, Party
+from releases.contents.stored_summary import AuthorSource
 from releases.records.authorship import Authorship, get_user_ids, is_unknown, iter_parties
 from releases.states import Independence
 
@@ -25,6 +26,7 @@ class IndependenceResult(TypedDict):
         doubts: those that remain.
         covered_doubts: those that two people made up for.
         unmatched: the identities of authors without an account, with ``{}`` for one who has no name.
+        basis: the ``AuthorSource`` on which independence rests. Absent without commits, and before 0.7.0.
     """
 
     independent: str
@@ -35,6 +37,7 @@ class IndependenceResult(TypedDict):
     authors: list[int]
     unmatched: list[dict[str, str]]
     merged_by: list[int]
+    basis: NotRequired[str]
 
 
 def build_assessment(authorship: Authorship) -> dict[str, Any]:
@@ -53,7 +56,7 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
     origins = {commit: row for row in authorship["origins"] for commit in row["commits"]}
     mergers = [party for party in authorship["authors"] if _only_merged(party, origins)]
     authors = [party for party in authorship["authors"] if party not in mergers]
-    writers = _find_writers_behind_bots(authorship)
+    writers = _find_hidden_writers(authorship)
     decisions = authorship["decisions"]
     people = {row["user"]: {row["user"], *row["principals"]} for row in decisions}
     approvers = [row["user"] for row in decisions if row["is_approval"]]
@@ -81,7 +84,8 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
     else:
         independent = Independence.YES
     author_ids = get_user_ids([*authors, *writers, *authorship["skipped"]])
-    return {
+    merger_ids = get_user_ids(mergers).union(authorship.get("mergers", ()))
+    result: IndependenceResult = {
         "independent": independent.value,
         "is_self_approved": is_self_approved,
         "is_cross_review": independent == Independence.YES
@@ -93,8 +97,21 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
         "unmatched": [
             party.get("identity", {}) for party in (*authors, *writers) if is_unknown(party)
         ],
-        "merged_by": sorted(get_user_ids(mergers) - author_ids),
+        "merged_by": sorted(merger_ids - author_ids),
     }
+    if authorship.get("author_source") and judged:
+        result["basis"] = _get_basis(authorship, origins)
+    return result
+
+
+def _get_basis(authorship: Authorship, origins: Mapping[str, Origin]) -> str:
+    """The Git provider can show the commits after the deployment."""
+    named = [party for party in authorship["authors"] if party]
+    commits = {commit for party in named for commit in party.get("commits", [""])}
+    is_shown = authorship["author_source"] == AuthorSource.PROVIDER or authorship["is_reviewed"]
+    if is_shown or (commits and commits <= origins.keys()):
+        return AuthorSource.PROVIDER.value
+    return AuthorSource.ADDRESSES.value
 
 
 def get_bot_commits(authorship: Authorship) -> set[str]:
@@ -104,7 +121,8 @@ def get_bot_commits(authorship: Authorship) -> set[str]:
 
 
 def _find_doubts(authorship: Authorship, origins: Mapping[str, Origin]) -> Iterator[Doubt]:
-    if any(map(is_unknown, authorship["authors"])):
+    late = _find_hidden_writers(authorship) if _was_unread(authorship) else []
+    if any(map(is_unknown, [*authorship["authors"], *late])):
         yield Doubt.UNKNOWN_AUTHOR
     # A passed code review had the provider's authors for every commit since the deployed one.
     if authorship["is_reviewed"]:
@@ -118,12 +136,17 @@ def _find_doubts(authorship: Authorship, origins: Mapping[str, Origin]) -> Itera
         yield Doubt.SKIPPED_HISTORY
 
 
-def _find_writers_behind_bots(authorship: Authorship) -> list[Party]:
+def _was_unread(authorship: Authorship) -> bool:
+    return authorship.get("author_source") == AuthorSource.UNREAD
+
+
+def _find_hidden_writers(authorship: Authorship) -> list[Party]:
+    """Return the people behind the commits of bots, and behind all that the provider showed too late."""
     commits = get_bot_commits(authorship)
     return [
         {**writer, "commits": origin["commits"]}
         for origin in authorship["origins"]
-        if commits.intersection(origin["commits"])
+        if _was_unread(authorship) or commits.intersection(origin["commits"])
         for writer in origin["writers"]
     ]
 

@@ -10,7 +10,7 @@ from catalog.models import ArtifactVersion
 from catalog.models.artifact import NULL_COMMIT
 from common.db.raw_sql import fetch_rows
 from releases.contents.change_history import is_mlflow_user
-from releases.evaluation.stored_summary import StoredSummary
+from releases.contents.stored_summary import StoredSummary
 from releases.models import ChangeKind, ChangeRequest, GateResult, ReleaseItem
 from releases.records.authors import load_accounts
 from releases.records.authorship import get_user_ids, identify, is_unknown

@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from common.text_lists import join_with_and
+from releases.contents.stored_summary import AuthorSource
 from releases.models import CorrectionCause
 from releases.reasons import Reason
 from releases.reasons.findings import Coverage
@@ -40,6 +41,10 @@ _COVERED_DOUBTS: Final[dict[str, str]] = {
 _CROSS_REVIEW: Final = (
     "Cross review: an approver is an author, whose commits another person reviewed."
 )
+_RESTS_ON_ADDRESSES: Final = (
+    "Independence rests on commit addresses, which anyone can set. No connected and confirmed "
+    "repository showed who pushed the commits."
+)
 _COVERAGE: Final = {
     Coverage.SEEN: "Seen and accepted by {names}.",
     Coverage.PARTLY_SEEN: "{names} saw only some of its findings.",
@@ -65,6 +70,8 @@ def explain_independence(result: IndependenceResult) -> Iterator[str]:
     """Yield what is not an exception, but explains the result."""
     if result["is_cross_review"]:
         yield _CROSS_REVIEW
+    if result.get("basis") == AuthorSource.ADDRESSES and result["independent"] != Independence.NO:
+        yield _RESTS_ON_ADDRESSES
     yield from (_COVERED_DOUBTS[doubt] for doubt in result["covered_doubts"])
     if result["independent"] == Independence.UNKNOWN:
         yield from (

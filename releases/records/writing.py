@@ -15,7 +15,7 @@ from catalog.access.delegations import load_delegations
 from catalog.artifacts.commits import get_commit_people
 from catalog.models import Deputy, Environment, Tier
 from common.db.compiled_query import compiled_values
-from releases.evaluation.stored_summary import StoredSummary, get_summary
+from releases.contents.stored_summary import StoredSummary, get_summary
 from releases.models import (
     Approval,
     ApprovalDecision,
@@ -56,8 +56,9 @@ class _Surroundings(NamedTuple):
 def write_record(request: ChangeRequest) -> None:
     """Record a locked request that is about to start or close."""
     summary = get_summary(request)
-    deployed = summary.deployed_versions if summary else None
-    details = None if deployed is None else capture_commits(request, deployed)
+    details = None
+    if summary and summary.deployed_versions is not None:
+        details = capture_commits(request, summary)
     _save(*_build([copy(request)], details))
 
 
@@ -99,7 +100,9 @@ def _build(
     authors += [
         person
         for row in requests
-        for commit, _ in iter_commits(row, ())
+        for commit, _ in iter_commits(
+            row, map(all_versions.__getitem__, summaries[row.pk].versions)
+        )
         for person in get_commit_people(commit)
     ]
     accounts = load_accounts(authors)
@@ -124,6 +127,8 @@ def _build(
             "is_rollback": summary.is_rollback,
             "is_import": request.imported is not None,
             "is_report_only": request.report_only,
+            "author_source": summary.author_source,
+            "mergers": summary.mergers,
         }
         record = ChangeRecord(
             change_request=request,

@@ -120,6 +120,7 @@ def _build_context(
     context = ChangeContext(request, at=now)
     context.items = items
     context.values_history = ValuesHistory()  # only a submission has their commits
+    context.has_repository = False  # a worker reads it for submitted requests
     return context
 
 

@@ -120,7 +120,7 @@ def _set_differences(context: ChangeContext, paths: list[tuple[ArtifactVersion, 
     dry_run = context.change_request.dry_run
     context.target.dry_run = DryRun(**dry_run) if dry_run else None
     context.target.runs_new_commit, context.restored = False, None
-    context.past.restoration = None
+    context.past.restoration = context.target.scripts = None
     context.differences.item_paths = paths
 
 

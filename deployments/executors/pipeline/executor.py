@@ -21,8 +21,8 @@ from deployments.executors.watching import (
     verification_steps,
 )
 from deployments.models import StepType, Target
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.models import ChangeRequest
+from releases.states import PIPELINE_EXECUTOR
 
 
 class PipelineExecutor(ReportedExecutor):

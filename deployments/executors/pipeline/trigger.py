@@ -11,7 +11,7 @@ from common.http.webhook_signing import SECRET_NAME_PATTERN
 from common.triggers.kinds import KINDS_WITH_REF, TOOL_NAMES, TriggerKind, find_address_error
 from deployments.executors.object_field import ObjectField
 from deployments.models import Target
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
+from releases.states import PIPELINE_EXECUTOR
 
 _KINDS: Final = [kind.value for kind in TriggerKind if kind != TriggerKind.AIRFLOW]
 _MAX_LENGTHS: Final = {"kind": 20, "address": 500, "ref": 200, "secret": 100}

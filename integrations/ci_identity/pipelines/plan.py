@@ -5,9 +5,9 @@ from typing import Final
 from django.conf import settings
 
 from catalog.models import ArtifactKind, Environment, Project
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
 from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document.descriptions import get_required_reports
+from releases.states import PIPELINE_EXECUTOR
 
 DEFAULT_BUILD_OUTPUT: Final = "image.json"
 

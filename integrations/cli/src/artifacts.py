@@ -29,8 +29,10 @@ _CORRECTABLE_FIELDS = {
     "source.build_url",
     "source.tag_object",
     "source.changed_paths",
+    "source.outside_commits",
     "source.starting_commit",
 }
+_OPTIONAL_COMMIT_FIELD = re.compile(r"source\.commits\W.*\.(reverts|paths)")
 
 
 def convert_tag_to_version(tag: str) -> str:
@@ -94,10 +96,10 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
-    if any(name.endswith(".reverts") for name in rejected):
+    for match in filter(None, map(_OPTIONAL_COMMIT_FIELD.fullmatch, rejected)):
         for commit in body["source"].get("commits", ()):
-            commit.pop("reverts", None)
-    for name in ("build_url", "tag_object", "changed_paths"):
+            commit.pop(match[1], None)
+    for name in ("build_url", "tag_object", "changed_paths", "outside_commits"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)
 
@@ -122,7 +124,9 @@ def post_artifact_version(
                     "register --name to choose another."
                 )
                 raise CommandError(error.status, message, error.problem) from error
-            if not any(name in _CORRECTABLE_FIELDS or name.endswith(".reverts") for name in fields):
+            if not (
+                fields & _CORRECTABLE_FIELDS or any(map(_OPTIONAL_COMMIT_FIELD.fullmatch, fields))
+            ):
                 if "rebuild" in rejected and "registered_digest" in error.problem:
                     error.message += " This server does not support --rebuild. Upgrade it."
                 raise

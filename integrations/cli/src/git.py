@@ -48,6 +48,19 @@ def get_pull_request_title(subject: str, body: str) -> str:
     return f"{title.strip()} ({match[1]})" if match and title else ""
 
 
+def parse_raw_diff(diff: str) -> list[str] | None:
+    """Return the files in the output of ``--raw -z``; None if they exceed the server's limits."""
+    fields = diff.split("\0")
+    paths = [
+        "".join(char if char.isprintable() else "?" for char in path)
+        + ("/" if "160000" in status[1:].split()[:2] else "")  # the mode of a submodule
+        for status, path in zip(fields[::2], fields[1::2])
+    ]
+    is_valid = all(status.startswith(":") for status in fields[::2] if status)
+    is_too_long = any(len(json.dumps(path)) > MAX_PATH_LENGTH for path in paths)
+    return paths if is_valid and not is_too_long and len(paths) <= MAX_CHANGED_PATHS else None
+
+
 def parse_server_time(timestamp: str) -> int:
     """Return an API timestamp in seconds since the epoch."""
     from calendar import timegm
@@ -208,18 +221,36 @@ class Checkout:
         diff = self.git(
             "-C", self.root, *_EXACT_HISTORY, "diff-tree", *options, since, self.commit, "--"
         )
-        fields = (diff or "").split("\0")
-        paths = [
-            "".join(char if char.isprintable() else "?" for char in path)
-            + ("/" if "160000" in status[1:].split()[:2] else "")  # the mode of a submodule
-            for status, path in zip(fields[::2], fields[1::2])
-        ]
-        is_too_long = any(len(json.dumps(path)) > MAX_PATH_LENGTH for path in paths)
-        return (
-            {}
-            if diff is None or is_too_long or paths[MAX_CHANGED_PATHS:]
-            else {"changed_paths": paths}
+        paths = None if diff is None else parse_raw_diff(diff)
+        return {} if paths is None else {"changed_paths": paths}
+
+    def add_commit_paths(self, commits: Sequence[dict[str, Any]]) -> None:
+        """Set ``paths`` on the newest commits. For a merge, they are the files that it edits itself."""
+        by_id = {row["id"]: row for row in commits if "before_start" not in row}
+        options = ("-z", "--raw", "--root", "--no-renames", "--ignore-submodules=none")
+        log = (
+            "log",
+            "--no-walk=unsorted",
+            "--no-show-signature",
+            "--format=%x00%x00%H %P",
+            *options,
         )
+        command = ("-C", self.root, *_EXACT_HISTORY, *log)
+        # Git 2.36 and later can repeat a merge of two parents.
+        output = self.git(*command, "--remerge-diff", *by_id, "--") if by_id else ""
+        max_parents = 1 if output is None else 2
+        if output is None:
+            output = self.git(*command, *by_id, "--") or ""
+        remaining = MAX_CHANGED_PATHS
+        for section in output.split("\0\0"):
+            header, _, diff = section.lstrip("\0").partition("\0")
+            commit, *parents = header.split() or [""]
+            paths = parse_raw_diff(diff.lstrip("\n"))
+            if commit not in by_id or paths is None or len(parents) > max_parents:
+                continue
+            if len(paths) <= remaining:
+                by_id[commit]["paths"] = paths
+                remaining -= len(paths)
 
     def _merge_changes_paths(
         self, merge: str, parents: Sequence[str], paths: Sequence[str]

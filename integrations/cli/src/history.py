@@ -36,6 +36,14 @@ def get_source_paths(project: Mapping[str, Any], artifact: str) -> list[str]:
     return list(setting.get(artifact, setting.get("*", ())))
 
 
+def find_missing_source_paths(
+    checkout: Checkout, project: Mapping[str, Any], paths: Sequence[str]
+) -> list[str]:
+    """Return the paths that do not exist. A repository need not have every file that the wizard adds."""
+    optional = project.get("pipeline_files", ())
+    return checkout.find_missing_paths([path for path in paths if path not in optional])
+
+
 def list_trusted_versions(client: ApiClient, artifact: str, **filters: str) -> Iterable[Any]:
     """Return the artifact's versions, latest first. CI does not get those that people registered."""
     path = f"{client.project_path}artifact-versions/"
@@ -207,25 +215,35 @@ def collect_source_details(
             suggest_running_commit(client, checkout, artifact)
         if start != checkout.commit and checkout.is_ancestor(start, checkout.commit):
             source["starting_commit"] = start
-    paths = get_source_paths(project, artifact)
-    if missing := checkout.find_missing_paths(paths):
-        client.console.warn(
-            f"Counting the authors of the whole repository, because {', '.join(missing)} does not "
-            "exist in this commit. Correct the source paths in the project settings."
-        )
-        paths = []
+    paths = choose_counted_paths(client, checkout, project, artifact)
     source |= describe_commit_range(
         checkout, since, source.get("starting_commit", ""), paths, setters
     )
     if paths and not source["commits"]:
         client.console.warn(
-            f"This version adds no authors, because no commit changed {', '.join(paths)}. To keep "
+            f"The authors of all commits may count, because no commit changed {', '.join(paths)}. To keep "
             "the previous version instead, use release --reuse."
         )
+        source["outside_commits"] = limit_commits(checkout.list_commits(since, ()))
+    checkout.add_commit_paths(source["commits"] or source.get("outside_commits", ()))
     source |= {"paths": paths, "repository": checkout.get_repository_url()}
     source["tag_object"] = checkout.read_job_tag()
     source = {name: value for name, value in source.items() if value or name == "other_commits"}
     return source | checkout.describe_changed_paths(since)
+
+
+def choose_counted_paths(
+    client: ApiClient, checkout: Checkout, project: Mapping[str, Any], artifact: str
+) -> list[str]:
+    """Return the source paths with the pipeline's files; empty for the whole repository."""
+    paths = get_source_paths(project, artifact)
+    if missing := find_missing_source_paths(checkout, project, paths):
+        client.console.warn(
+            f"Counting the authors of the whole repository, because {', '.join(missing)} does not "
+            "exist in this commit. Correct the source paths in the project settings."
+        )
+        return []
+    return sorted({*paths, *project.get("pipeline_files", ())}) if paths else []
 
 
 def suggest_running_commit(client: ApiClient, checkout: Checkout, artifact: str) -> None:

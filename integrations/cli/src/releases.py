@@ -17,6 +17,7 @@ from integrations.cli.src.errors import (
 )
 from integrations.cli.src.git import Checkout
 from integrations.cli.src.history import (
+    find_missing_source_paths,
     find_nearest_version,
     get_source_paths,
     list_trusted_versions,
@@ -124,8 +125,9 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
     """
     if (short := parse_file_name(name)[0]) and not any(list_trusted_versions(client, name)):
         name = short
-    checkout, paths = Checkout(), get_source_paths(client.get(client.project_path), name)
-    missing = checkout.find_missing_paths(paths) if not checkout.error else []
+    checkout, project = Checkout(), client.get(client.project_path)
+    paths = get_source_paths(project, name)
+    missing = [] if checkout.error else find_missing_source_paths(checkout, project, paths)
     reason = checkout.error or (f"{', '.join(missing)} does not exist" if missing else "")
     if not paths:
         reason = "the project has no source paths for it"

@@ -78,7 +78,7 @@ def add_repository(
     _validate(repository)
     if project.repositories.active().filter(address__iexact=url).exists():
         raise AlreadyExists(f"{url} is already a repository of this project.")
-    mark_for_evaluation(Q(project=project, code_review__isnull=False))
+    mark_for_evaluation(Q(project=project))
     repository.save()
     bind_secret(get_token_secret_ref(repository), field="secret", by=by)
     title = get_git_providers()[repository.forge].title

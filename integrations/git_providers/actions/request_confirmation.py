@@ -21,7 +21,7 @@ def request_missing_confirmation(repository: Repository) -> None:
     if repository.confirmation_id or not rows.select_for_update(no_key=True):
         return
     for pk in request_confirmation(
-        summary=f"Confirm a repository of {repository.project.slug} as a source of code reviews",
+        summary=f"Confirm a repository of {repository.project.slug} as a source of authors and code reviews",
         details={
             "repository": repository.address,
             "Git provider": get_git_providers()[repository.forge].title,

@@ -52,9 +52,8 @@ def set_release_branches(pk: int, *, release_branches: Sequence[str], by: User) 
     repository.save(update_fields=["release_branches"])
     # Pushers and commits were looked up on the old branches only.
     due = {"is_final": False, "read_at": timezone.now() - RETRY_INTERVAL}
-    repository.merges.filter(data__problem=ReviewProblem.DIRECT_PUSH, data__authors=[]).update(
-        **due
-    )
+    pushes = repository.merges.filter(data__problem=ReviewProblem.DIRECT_PUSH)
+    pushes.filter(Q(details={}) | Q(details__pushed_by="")).update(**due)
     ReviewLookup.objects.filter(repository=repository).update(**due)
     mark_for_evaluation(Q(project=repository.project_id, code_review__isnull=False))
     record(

@@ -8,7 +8,12 @@ from integrations.git_providers.reviews.changes import ChangeComparer
 from integrations.git_providers.reviews.patches import Patch
 from integrations.git_providers.reviews.people import add_people, get_commit_people
 from integrations.git_providers.reviews.pushes import fetch_commit_pushes
-from integrations.git_providers.reviews.reader import IncompleteData, PullRequest, ReviewReader
+from integrations.git_providers.reviews.reader import (
+    IncompleteData,
+    PullRequest,
+    Push,
+    ReviewReader,
+)
 from integrations.git_providers.reviews.revisions import RevisionComparer
 from releases.contents.code_reviews import Merge, ReviewProblem
 
@@ -17,9 +22,13 @@ class MergeFinder:
     """Explains the commits of one range."""
 
     def __init__(
-        self, reader: ReviewReader, base: str, commits: Mapping[str, ProviderCommit]
+        self,
+        reader: ReviewReader,
+        base: str,
+        commits: Mapping[str, ProviderCommit],
+        branches: Sequence[str],
     ) -> None:
-        self._reader, self._base, self._commits = reader, base, commits
+        self._reader, self._base, self._commits, self._branches = reader, base, commits, branches
         self._changes = ChangeComparer(reader)
 
     def find(self, commit: str) -> Merge:
@@ -34,7 +43,22 @@ class MergeFinder:
             merge.files = sorted(self._changes.fetch_patch(commit)) if merge.previous else None
         except IncompleteData:
             merge.problem = ReviewProblem.TRUNCATED
+        if merge.problem == ReviewProblem.DIRECT_PUSH:
+            add_pushers(merge, self._reader, self._commits[commit], self._branches)
+        if merge.problem == ReviewProblem.DIRECT_PUSH and not merge.has_known_pushers:
+            self._add_first_pusher(merge)
         return merge
+
+    def _add_first_pusher(self, merge: Merge) -> None:
+        """A hotfix can be released from any branch."""
+        heads = {pk for pk in self._commits if merge.commit in self._get_ancestors(pk)}
+        pushes = [row for row in self._reader.fetch_pushes() if row.after in heads]
+        if not pushes or not pushes[-1].login or pushes[-1].before in heads:
+            return
+        if not _is_pull_request_merge(self._reader, pushes[-1]):
+            people = get_commit_people(self._commits[merge.commit])
+            merge.authors = [{"login": pushes[-1].login}, *people]
+            merge.commits, merge.has_known_pushers = [merge.commit], True
 
     def _check(self, commit: str, pull: PullRequest) -> Merge:
         url = pull.url if pull.url.startswith(("https://", "http://")) else ""
@@ -52,7 +76,6 @@ class MergeFinder:
             merge.previous = self._get_parent(rebased[-1])
         elif not self._changes.applies(commit, reviewed, head):
             merge.problem = ReviewProblem.CONTENT_DIFFERS
-            return merge
         merge.files = sorted(reviewed)
         merge.commits = sorted(self._get_ancestors(commit) - self._get_ancestors(merge.previous))
         merge.merged_by = self._reader.fetch_merged_by(pull)
@@ -65,7 +88,19 @@ class MergeFinder:
             updates=self._find_branch_updates(originals, reviewed),
             revisions=RevisionComparer(self._reader, self._changes, merge.previous),
         )
+        if merge.problem:
+            self._add_merger(merge, pull)
         return merge
+
+    def _add_merger(self, merge: Merge, pull: PullRequest) -> None:
+        """Whoever merged has added content. After a manual merge, only the log shows who that was."""
+        pushes = fetch_commit_pushes(self._reader, merge.commit, [pull.target_branch])
+        logins = dict.fromkeys([merge.merged_by, *(push.login for push in pushes)])
+        merge.authors += [{"login": login} for login in logins if login]
+        merge.authors += get_commit_people(self._commits[merge.commit])
+        merge.has_known_pushers &= bool(pushes) and all(push.login for push in pushes)
+        own = {merge.commit, *(row.id for row in self._reader.fetch_commits(pull))}
+        merge.commits = [commit for commit in merge.commits if commit in own]
 
     def _find_branch_updates(
         self, originals: Sequence[ProviderCommit], reviewed: Patch
@@ -140,9 +175,14 @@ def add_pushers(
     logins = sorted({push.login for push in pushes})
     if not (logins and all(logins)):
         return
-    head = pushes[0].after
-    # The log also lists the merge of a pull request as a push, by the account that merged it.
-    if not any(pull.merge_commit in {head, ""} for pull in reader.fetch_pull_requests(head)):
+    if not _is_pull_request_merge(reader, pushes[0]):
         merge.authors = [*({"login": login} for login in logins), *get_commit_people(commit)]
         merge.commits, merge.branches = [commit.id], [pushes[0].branch]
         merge.pushed_by, merge.has_known_pushers = "" if logins[1:] else logins[0], True
+
+
+def _is_pull_request_merge(reader: ReviewReader, push: Push) -> bool:
+    """The log also lists the merge of a pull request as a push, by the account that merged it."""
+    return any(
+        pull.merge_commit in {push.after, ""} for pull in reader.fetch_pull_requests(push.after)
+    )

@@ -57,7 +57,7 @@ def _find_merge(reader: ReviewReader, commit: str, branches: Sequence[str]) -> M
             base = next(iter(reader.fetch_commit(base).parents), base)
         commits = {row.id: row for row in reader.fetch_range(base, head).commits}
         if commit in {head, *commits, *originals}:
-            merge = MergeFinder(reader, base, commits).find(head)
+            merge = MergeFinder(reader, base, commits, branches).find(head)
             if commit in {head, *merge.commits, *originals}:
                 return merge
     merge = Merge(commit, "")

@@ -116,7 +116,9 @@ class _Copier:
             "running_version": new.running_version,
         }
         pipeline["build_output"] = self._rename_output(pipeline["build_output"], new)
-        project = set_pipeline_settings(project, **pipeline, by=self.user)
+        project = set_pipeline_settings(
+            project, **pipeline, files=self.source.pipeline_files, by=self.user
+        )
         self._add_repository(project, new.repository)
         account = project.service_accounts.get()
         claims = self.trusts[new.slug]

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from deployments.executors.registry import get_executors
 from portal.inbox.section import InboxSection, build_can_deploy_sql
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
+from releases.states import PIPELINE_EXECUTOR
 
 
 class ManualDeploymentsSection(InboxSection):

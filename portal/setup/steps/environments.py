@@ -21,7 +21,7 @@ from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_VALIDATOR
 from models_registry.models.registry_kind import DEFAULT_KIND
 from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
-from releases.clearance.queue_order import PIPELINE_EXECUTOR
+from releases.states import PIPELINE_EXECUTOR
 
 MANUAL_EXECUTOR: Final = "manual"
 NEW_CLUSTER: Final = "new-cluster"

@@ -13,6 +13,9 @@ from catalog.actions.declare_artifact import declare_artifact
 from catalog.actions.grant_membership import grant_membership
 from catalog.actions.issue_token import issue_token
 from catalog.actions.set_pipeline_settings import set_pipeline_settings
+from catalog.actions.update_project import update_project
+from catalog.artifacts.source_paths import ANY_ARTIFACT, MAX_PATHS, clean_paths
+from catalog.errors import InvalidInput
 from catalog.forms.conditional_fields import show_field_when
 from catalog.models import ApiToken, ArtifactKind, Role, ServiceAccount
 from catalog.models.artifact import ARTIFACT_NAME_VALIDATOR
@@ -43,6 +46,7 @@ from portal.setup.state import SetupState
 from portal.setup.step import OneTimeResult, SetupStep, StepProgress
 
 _CI_ROLE: Final = "ci"
+_BUILD_FILES: Final = ("Dockerfile", "deploy.sh")
 _TOKEN_LIFETIME: Final = timedelta(days=90)
 
 
@@ -71,6 +75,13 @@ class PipelineForm(forms.Form):
         required=False,
         help_text="Keep this for a container image. Otherwise, enter the file that you deploy, "
         "such as dist/app.tar.gz.",
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    )
+    source_paths = forms.CharField(
+        label="Folders in a monorepo",
+        required=False,
+        help_text="Such as services/api, libs. Commits to other folders then add no authors. The pipeline "
+        "file, Dockerfile and deploy.sh always count. Leave empty for the whole repository.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     build_store = forms.CharField(
@@ -102,6 +113,8 @@ class PipelineForm(forms.Form):
             del self.fields["branch"]
         elif not self.initial:
             self.fields["branch"].initial = "main"
+        if state.project.source_paths or not state.permissions.has(Permission.MANAGE_PROJECT):
+            del self.fields["source_paths"]
         oidc_fields = dict(build_oidc_fields())
         self.fields |= oidc_fields
         self.order_fields(["system", "use_token", *oidc_fields, "default_branch"])
@@ -134,6 +147,13 @@ class PipelineForm(forms.Form):
             widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
         )
         self.fields["workload"] = build_workload_field(state, name, label="Workload")
+
+    def clean_source_paths(self) -> list[str]:
+        paths = list(filter(str.strip, self.cleaned_data["source_paths"].split(",")))
+        try:
+            return clean_paths("source_paths", paths)
+        except InvalidInput as error:
+            raise forms.ValidationError(error.message) from error
 
     def clean_build_store(self) -> str:
         """A shell script usually runs on one machine, which can keep the builds."""
@@ -199,7 +219,7 @@ class PipelineStep(SetupStep):
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:
         """Create the service account if needed, and an OIDC trust or a token that is shown only once."""
         kind, previous_branch = fields["system"], state.project.pipeline_settings.get("branch")
-        state.project.pipeline_settings = set_pipeline_settings(
+        saved = set_pipeline_settings(
             state.project,
             system=kind,
             branch=fields.get("branch", ""),
@@ -207,8 +227,12 @@ class PipelineStep(SetupStep):
             build_store=fields.get("build_store", ""),
             running_version=fields["running_version"],
             build_output=fields["build_output"] or DEFAULT_BUILD_OUTPUT,
+            files=[CI_SYSTEMS[kind].file_name, *_BUILD_FILES],
             by=state.caller,
-        ).pipeline_settings
+        )
+        state.project.pipeline_settings = saved.pipeline_settings
+        state.project.pipeline_files = saved.pipeline_files
+        _set_source_paths(state, fields.get("source_paths"))
         if fields.get("branch") and fields["branch"] != previous_branch:
             _add_release_branch(state, fields["branch"])
         if "image" in fields:
@@ -237,6 +261,20 @@ class PipelineStep(SetupStep):
         )
         snippet = build_snippet(state.project, kind)._replace(uses_oidc=False)
         return OneTimeResult({"token": token, "snippet": snippet})
+
+
+def _set_source_paths(state: SetupState, folders: list[str] | None) -> None:
+    """Add the pipeline's files, so that older CLIs count them too. A protected project gets a proposal."""
+    project = state.project
+    setting = {ANY_ARTIFACT: folders} if folders else project.source_paths
+    if not (setting and state.permissions.has(Permission.MANAGE_PROJECT)):
+        return
+    with_files = {
+        name: [*dict.fromkeys([*paths, *project.pipeline_files])][:MAX_PATHS] if paths else []
+        for name, paths in setting.items()
+    }
+    with suppress(ApprovalRequired):
+        update_project(project, source_paths=with_files, by=state.caller)
 
 
 def _add_release_branch(state: SetupState, branch: str) -> None:

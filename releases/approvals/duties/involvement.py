@@ -14,7 +14,7 @@ from typing import Any, Final, Self, TypeAlias
 from django.db.models import QuerySet
 from django.utils import timezone
 
-from catalog.access.delegations import load_delegations
+from catalog.access.delegations import Delegations, load_delegations
 from catalog.access.involvement import Involvement, InvolvementDetail
 from catalog.access.issuers import find_issuers
 from catalog.artifacts.identity import find_earlier_registrations
@@ -114,6 +114,7 @@ def find_involvement(
     earlier_approvers: AbstractSet[int] = frozenset(),
     *,
     get_issuers: IssuerFinder,
+    delegations: Delegations,
     cross_review: bool = False,
 ) -> ChangeInvolvement:
     """Return who is involved, except uploaders: those are known once the gates have been evaluated.
@@ -151,7 +152,7 @@ def find_involvement(
     }
     return ChangeInvolvement(
         writers | others,
-        load_delegations(change_request.project_id),
+        delegations,
         _get_acts(change_request, requesters),
         frozenset(writers.keys() - others if cross_review else ()),
     )

@@ -23,8 +23,16 @@ def find_author_gaps(context: "ChangeContext") -> Iterator[str]:
             f"{version} names commit {version.commit[:8]}, but its CI job ran for "
             f"{version.token_commit[:8]}"
         )
-    if context.kind == ChangeKind.PROMOTION and _removes_commits(context):
-        yield "this promotion removes deployed commits, and no commit shows who decided that"
+    if _needs_decider(context) and _removes_commits(context):
+        kind = "promotion" if context.kind == ChangeKind.PROMOTION else "emergency change"
+        yield f"this {kind} removes deployed commits, and no commit shows who decided that"
+
+
+def _needs_decider(context: "ChangeContext") -> bool:
+    """In an emergency, a person's request is that decision."""
+    if context.kind != ChangeKind.EMERGENCY:
+        return context.kind == ChangeKind.PROMOTION
+    return not (context.change_request.requested_by.is_person or context.people.has_earlier_rules)
 
 
 def counts_author_gaps(context: "ChangeContext") -> bool:

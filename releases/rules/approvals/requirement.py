@@ -85,8 +85,6 @@ def determine_requirement(context: ChangeContext, gates: GateCheck) -> ApprovalR
     ) and not policy.approvals:
         policy = replace(policy, approvals=(_INDEPENDENT_REVIEW,))
     involvement = gates.involvement.including(lifters, _LIFTED_BLOCK)
-    if policy.approvals and context.change_request.is_before_deployment and risks.introduced:
-        involvement = context.people.with_rebuilt_authors(involvement)
     skips_rules = _count_required(policy) < usual_count or not policy.approvals
     is_immediate = bool(immediate.layers) and skips_rules
     return ApprovalRequirement(

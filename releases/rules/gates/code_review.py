@@ -2,11 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from datetime import timedelta
 from typing import Any, Final
 
-from catalog.artifacts.source_paths import covers, get_paths
-from catalog.models import ArtifactVersion, Project
 from releases.contents.code_reviews import (
     FAILURES,
     RECORDED_LABELS,
@@ -15,19 +12,19 @@ from releases.contents.code_reviews import (
     ReviewedRange,
     ReviewProblem,
 )
+from releases.contents.source_ranges import affects_artifact
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext
+from releases.context.loaders.code_reviewers import ReviewerMatcher
+from releases.context.loaders.provider_authors import LOOKUP_TIMEOUT
 from releases.gates import Gate, GateOutcome
 from releases.gates.layout import GateLayout
 from releases.models import ReleaseItem, Statement
 from releases.reasons import Blocker
 from releases.reasons.reason import Actor
-from releases.rules.gates.code_reviewers import ReviewerMatcher
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict
 
-LOOKUP_TIMEOUT: Final = timedelta(minutes=2)
-"""How long a request stays in checking for the first result, before the gate is inconclusive."""
 _MAX_NAMED: Final = 3
 _SETUP_PROBLEMS: Final = REMEDIES.keys() - {ReviewProblem.UNKNOWN_DIRECTOR, ReviewProblem.PENDING}
 
@@ -67,10 +64,7 @@ def evaluate_code_review(
     if not gates:
         return [], None, set()
     selected = {row.step.to.pk: row for row in _select_merges(context)}
-    delegations = context.people.involvement.delegations
-    matcher = ReviewerMatcher(
-        context.gates.code_reviews.accounts, context.history.credits, delegations
-    )
+    matcher = context.gates.reviewer_matcher
     findings: list[GateFinding] = []
     checked: list[_ItemReview] = []
     for gate in gates:
@@ -110,7 +104,9 @@ def _check_merges(selected: _ItemReview, gate: Gate, matcher: ReviewerMatcher) -
 def _select_merges(context: ChangeContext) -> Iterator[_ItemReview]:
     is_enforced = not context.change_request.is_report_only
     for step, source in context.gates.code_reviews.ranges:
-        merges = [merge for merge in source.merges if _affects(merge, step.to, context.project)]
+        merges = [
+            merge for merge in source.merges if affects_artifact(merge, step.to, context.project)
+        ]
         problem = source.problem or (None if merges else ReviewProblem.NO_COMMITS)
         if not problem and is_enforced and any(row.report_only for row in step.present):
             problem = ReviewProblem.REPORT_ONLY_BASE
@@ -118,19 +114,6 @@ def _select_merges(context: ChangeContext) -> Iterator[_ItemReview]:
             yield _ItemReview(
                 step, source._replace(merges=merges), problems=[("", problem)] if problem else []
             )
-
-
-def _affects(merge: Merge, version: ArtifactVersion, project: Project) -> bool:
-    """The paths that CI reports can only add to the project's."""
-    return merge.files is None or any(
-        not paths
-        or any(
-            covers(paths, [file]) or covers([file], [path])
-            for file in merge.files
-            for path in paths
-        )
-        for paths in (get_paths(project.source_paths, version.artifact.name), version.source_paths)
-    )
 
 
 def _build_finding(

@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.context.change import ChangeContext
 from releases.rules.gates.code_review import evaluate_code_review
-from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.imported_content import exempt_imported_content
 from releases.rules.gates.known_authors import check_known_authors, resolve_unknown_authors
 from releases.rules.gates.policy_gates import evaluate_policy_gates
@@ -52,8 +52,20 @@ def check_gates(context: ChangeContext) -> GateCheck:
     findings = exempt_imported_content(context, policy, findings)
     findings = apply_waivers(context, findings, involvement)
     findings, needs_two_people = resolve_unknown_authors(context, policy, findings)
+    findings = _wait_for_provider(context, findings)
     findings = exempt_report_only_content(context, findings)
     findings = inherit_prior_verification(context, policy, findings)
     findings = exempt_recent_state(context, findings, involvement)
     findings = skip_prerequisites(context, findings)
     return GateCheck(tuple(findings), involvement, code_review, needs_two_people)
+
+
+def _wait_for_provider(context: ChangeContext, findings: list[GateFinding]) -> list[GateFinding]:
+    """Keep the request in checking, so that nobody is asked before its authors are known."""
+    deadline = context.people.provider.waits_until
+    return [
+        row._replace(is_pending=True, expires_at=deadline)
+        if deadline and row.gate == KNOWN_AUTHORS_GATE
+        else row
+        for row in findings
+    ]

@@ -21,7 +21,7 @@ reactivate_person register_github_app remove_baseline remove_binding remove_iden
     rename_environment retire_environment save_inventory_record
     save_kind set_enforcement set_model_subscription set_secret set_target trust_signer
     change_registry create_environment create_registry reinstate_environment unarchive_project
-    remove_quarantine resolve_validator_finding set_oci_registry set_release_branches
+    remove_quarantine remove_repository resolve_validator_finding set_oci_registry set_release_branches
     update_cluster update_identity_provider update_monitoring_rule update_subscription
 """
 

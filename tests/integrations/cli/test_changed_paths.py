@@ -48,3 +48,28 @@ def test_submodules_unusual_names_and_the_limit(repository):
         {"db/", "migrations/line?break.sql"},
         None,
     ]
+
+
+def test_each_commit_has_its_own_paths_and_a_merge_only_those_that_it_edits(repository):
+    repository.commit("ann", "migrations/1.sql")
+    repository.git("switch", "-c", "topic")
+    repository.commit("ben", "données/a b.txt")
+    repository.git("switch", "main")
+    repository.commit("ann", "README")
+    repository.git("merge", "--no-ff", "--no-commit", "topic")
+    repository.commit("cai", "migrations/only-in-the-merge.sql")
+    repository.git("switch", "topic")
+    repository.commit("ben", "b.txt")
+    repository.git("switch", "main")
+    repository.git("merge", "--no-ff", "--no-edit", "topic")
+
+    commits = repository.build().commit_list.commits
+
+    assert sorted(row["paths"] for row in commits) == [
+        [],
+        ["README"],
+        ["b.txt"],
+        ["données/a b.txt"],
+        ["migrations/1.sql"],
+        ["migrations/only-in-the-merge.sql"],
+    ]

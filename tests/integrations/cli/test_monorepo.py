@@ -53,9 +53,20 @@ def test_authors_are_counted_under_the_source_paths(run, checkout):
     commit(checkout, "tom", "Dockerfile")
     authors, paths, warning = register(run, "api", 3)
     assert (authors, paths) == (set(), ["api", "libs"]) and "no commit changed api, libs" in warning
+    [outside] = ArtifactVersion.objects.first().commit_list.outside_commits
+    assert (outside["authors"][0]["email"], outside["paths"]) == ("tom@example.com", ["Dockerfile"])
 
     authors, paths, warning = register(run, "worker", 3)
     assert "tom" in authors and not paths and "typo does not exist" in warning
+
+
+def test_pipeline_files_count_even_if_some_do_not_exist(run, checkout):
+    Project.objects.update(source_paths={"*": ["api"]}, pipeline_files=["Dockerfile", "deploy.sh"])
+    commit(checkout, "dana", "api/main.py")
+    commit(checkout, "tom", "deploy.sh")
+    commit(checkout, "lee", "billing/main.py")
+
+    assert register(run, "api", 1) == ({"dana", "tom"}, ["Dockerfile", "api", "deploy.sh"], "")
 
 
 def test_only_an_unchanged_artifact_is_reused(run, checkout):

@@ -5,8 +5,10 @@ import pytest
 from catalog.actions.add_authors import add_authors
 from catalog.actions.add_identity import add_identity
 from catalog.artifacts.coding_agents import is_coding_agent
+from catalog.models import get_system_user
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.sync import sync_repository
+from releases.actions.reevaluate import reevaluate
 from releases.errors import SelfApproval
 from tests import factories
 from tests.integrations.git_providers.conftest import AT, BASE, HEAD
@@ -128,6 +130,7 @@ def test_person_behind_pull_request_is_an_author(site, provider, login, text, st
     repository = add_repository(
         site.project, address=provider.address, forge=provider.kind, by=site.oskar
     )
+    reevaluate(request.number, by=get_system_user())
     sync_repository(repository.pk)
     request = site.refresh(request)
     assert request.state == state

@@ -1,6 +1,6 @@
 """The stored form of a request's summary."""
 
-from releases.evaluation.stored_summary import StoredSummary
+from releases.contents.stored_summary import StoredSummary
 from tests.releases.team import Team
 
 

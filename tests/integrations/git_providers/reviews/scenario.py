@@ -6,6 +6,7 @@ from catalog.actions.add_identity import add_identity
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.protection.errors import ApprovalRequired
 from integrations.git_providers.actions.add_repository import add_repository
+from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.sync import sync_repository
 from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
@@ -32,6 +33,11 @@ class DeliveryTeam(Team):
         )
         if confirm:
             approve_config_change(self.repository.confirmation, by=self.ann)
+
+    def disconnect(self):
+        with pytest.raises(ApprovalRequired) as required:
+            remove_repository(self.repository.pk, by=self.admin)
+        approve_config_change(required.value.config_change, by=self.ann)
 
     def allow_bot(self, login, paths):
         """Add or widen a bot, which must take two people."""

@@ -65,7 +65,7 @@ def test_bot_counts_only_for_its_own_gate(db, fake_api):
     team.connect(git.address, git.kind)
     request = team.check(git.push_as("bot", "a"))
     assert request.statement.document["standard"]["against"] == [
-        "These gates did not pass cleanly: strict."
+        "These gates did not pass cleanly: strict, known authors."
     ]
 
 

@@ -15,7 +15,6 @@ from catalog.actions.identity_claims import claim_identity, confirm_identity_cla
 from catalog.errors import NotPermitted
 from catalog.protection.errors import ApprovalRequired
 from integrations.cli.src.verdicts import format_reasons
-from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.erasure import erase
 from integrations.git_providers.models import MergeRecord, Repository, ReviewLookup
 from integrations.git_providers.notifier_job import JOB
@@ -48,7 +47,7 @@ def test_reviewed_change_deploys_and_two_people_roll_it_back(team, git):
     assert with_values.requirement.standard.against == ("It changes the Helm values.",)
     assert f"Reviewed by {team.ben.display_name}" in team.read(request, team.ann)
     team.ship(request)
-    remove_repository(team.repository.pk, by=team.admin)
+    team.disconnect()
     assert team.refresh(request).code_review["reviewers"] == [team.ben.pk]
     body = team.browser(team.ann).get(f"/api/v1/change-requests/{request.pk}/").json()
     assert body["code_review"] == {
@@ -144,9 +143,10 @@ def test_connection_from_before_protection_needs_confirmation(team, fake_api):
         approve_config_change(change, by=team.admin)
     approve_config_change(change, by=team.ann)
     assert team.sync(team.refresh(request)).state == "queued"
-    remove_repository(team.repository.pk, by=team.admin)
+    team.disconnect()
     team.connect(git.address, git.kind, confirm=False)
-    assert (team.sync(request).state, get_codes(request)) == ("awaiting_approval", ["unconfirmed"])
+    team.sync(team.refresh(request))
+    assert (request.state, get_codes(request)) == ("awaiting_approval", ["unconfirmed"])
 
 
 def test_failed_connection_is_shown_at_the_gate_and_delays_no_confirmation(team, fake_api):

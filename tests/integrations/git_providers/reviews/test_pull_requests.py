@@ -13,8 +13,8 @@ from integrations.git_providers.reviews.gitlab import GitLabReader
 from integrations.git_providers.reviews.merges import MergeFinder
 from integrations.git_providers.reviews.patches import DELETED, parse_git_diff
 from integrations.git_providers.sync import build_repository_client
+from releases.context.loaders.code_reviewers import ReviewerMatcher
 from releases.context.loaders.code_reviews import load_review_accounts
-from releases.rules.gates.code_reviewers import ReviewerMatcher
 from tests.integrations.git_providers.reviews.fakes import MERGED_AT
 
 both = pytest.mark.parametrize("git", ["github", "gitlab"], indirect=True)
@@ -54,7 +54,7 @@ def find_problem(team, git, base):
     client = build_repository_client(team.repository)
     commits = get_git_providers()[git.kind].fetch_commit_range(client, base, git.head).commits
     reader = (GitLabReader if git.is_gitlab else GitHubReader)(client)
-    merge = MergeFinder(reader, base, {row.id: row for row in commits}).find(git.head)
+    merge = MergeFinder(reader, base, {row.id: row for row in commits}, ["main"]).find(git.head)
     accounts = load_review_accounts(team.production, [merge], [])
     result = ReviewerMatcher(accounts, [], Delegations()).find_reviewers(merge)
     return "" if (result, merge.previous) == ({team.ben.pk}, base) else result

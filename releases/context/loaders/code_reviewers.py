@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
+from typing import TYPE_CHECKING
 
 from catalog.access.delegations import Delegations
 from catalog.access.involvement import Involvement
@@ -12,6 +13,24 @@ from releases.contents.change_history import AuthorCredit
 from releases.contents.code_reviews import Merge, ReviewProblem
 from releases.context.loaders.code_reviews import ReviewAccounts, get_merge_authors
 from releases.gates import Gate
+
+if TYPE_CHECKING:
+    from releases.context.change import ChangeContext
+
+
+def find_accepted_merges(context: "ChangeContext") -> set[str]:
+    """Return the commits of the merges that pass every code review gate."""
+    gates = [gate for gate in context.gates.definitions if gate.code_review]
+    if not gates:
+        return set()
+    matcher = context.gates.reviewer_matcher
+    merges = [merge for _, source in context.gates.code_reviews.ranges for merge in source.merges]
+    return {
+        merge.commit
+        for merge in merges
+        if isinstance(matcher.find_reviewers(merge), set)
+        or all(matcher.is_allowed_push(merge, gate) for gate in gates)
+    }
 
 
 class ReviewerMatcher:

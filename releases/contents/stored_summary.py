@@ -2,10 +2,20 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
+from enum import StrEnum
 from typing import Any, Self
 
 from releases.contents.parties import Origin
 from releases.models import ChangeRequest
+
+
+class AuthorSource(StrEnum):
+    """How the authors of a change's commits are known."""
+
+    PROVIDER = "provider"
+    ADDRESSES = "commit_addresses"
+    UNREAD = "unread"
+    """By their addresses, because the connected repository had not answered."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -18,6 +28,12 @@ class StoredSummary:
         versions: the IDs of the artifact versions that the change adds or includes.
         author_counts: how many authors each of those versions had.
         deployed_versions: artifact ID → the ID of the version that was deployed before, if known.
+        further_commits: the IDs of the commits that count outside the versions' source paths, or as scripts.
+        provider_commits: pairs of a user and a commit that the Git provider shows as theirs.
+        mergers: the users who merged its pull requests.
+        author_source: an ``AuthorSource``; empty without commits, and before 0.7.0.
+        lookups: the ranges that a worker has yet to read from the Git provider.
+        has_earlier_rules: whether authors count as they did in 0.6.0.
     """
 
     commits: list[str]
@@ -32,6 +48,12 @@ class StoredSummary:
     has_values_commits: bool = False
     is_rollback: bool = False
     origins: list[Origin] = field(default_factory=list)
+    further_commits: list[str] = field(default_factory=list)
+    provider_commits: list[list[Any]] = field(default_factory=list)
+    mergers: list[int] = field(default_factory=list)
+    author_source: str = ""
+    lookups: list[Mapping[str, Any]] = field(default_factory=list)
+    has_earlier_rules: bool = True
 
     @classmethod
     def parse(cls, stored: Mapping[str, Any]) -> Self:

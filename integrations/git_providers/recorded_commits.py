@@ -1,4 +1,4 @@
-"""Ask the Git provider who is behind commits with a bot's address, before and after their deployment."""
+"""Ask the Git provider about the recorded commits that it had not shown before their deployment."""
 
 import time
 from collections.abc import Iterable, Iterator, Sequence
@@ -9,8 +9,6 @@ import structlog
 from django.core.cache import cache
 from django.utils import timezone
 
-from catalog.actions.add_authors import add_pull_request_authors
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.artifacts.commits import MAX_COMMITS
 from catalog.artifacts.unmatched_authors import ProviderAuthors
 from catalog.models import ArtifactVersion, Project
@@ -21,12 +19,8 @@ from integrations.git_providers.models import Repository
 from integrations.git_providers.reviews.origins import fetch_commit_origin
 from integrations.outbound.client import TransientError
 from releases.contents.code_reviews import CommitOrigin
-from releases.models import ChangeRequest, CommitLookup, CorrectionCause, RecordCorrection
-from releases.records.authors import get_commits, load_accounts, load_versions
-from releases.records.authorship import identify
+from releases.models import CommitLookup, CorrectionCause, RecordCorrection
 from releases.records.corrections import add_origins
-from releases.records.independence import get_bot_commits
-from releases.records.writing import preview_records
 
 _RETRY_SECONDS: Final = 15 * 60
 _PUSH_LOG_DELAY: Final = timedelta(minutes=1)
@@ -36,19 +30,11 @@ _MAX_SECONDS: Final = 5
 log = structlog.get_logger(__name__)
 
 
-def read_bot_commits(repository: Repository, client: RepositoryClient) -> None:
-    """Start with the open requests. Only a rate limit counts as a failure of the connection."""
+def read_recorded_commits(repository: Repository, client: RepositoryClient) -> None:
+    """Only a rate limit counts as a failure of the connection."""
     deadline = time.monotonic() + _MAX_SECONDS
     repositories = list(repository.project.repositories.active())
     try:
-        for version, commit in _find_unapproved_commits(repository):
-            is_due = (
-                time.monotonic() < deadline and find_repository(version, repositories) == repository
-            )
-            if is_due and cache.add(
-                f"bot-commit:{repository.pk}:{version.pk}:{commit}", 1, _RETRY_SECONDS
-            ):
-                _add_writers(version, commit, fetch_commit_origin(repository, client, commit))
         _correct_records(repository, client, _find_lookups(repository, repositories), deadline)
     except TransientError as error:
         if error.retry_after:
@@ -108,29 +94,3 @@ def find_recorded_authors(
         yield ProviderAuthors(
             project_id, versions[-1], [row for row in identities if "login" in row]
         )
-
-
-def _find_unapproved_commits(repository: Repository) -> Iterator[tuple[ArtifactVersion, str]]:
-    """A code review gate reads the authors of pull requests itself."""
-    requests = ChangeRequest.objects.open().filter(
-        project=repository.project_id, code_review__isnull=True
-    )
-    numbers = list(
-        requests.filter(summary__is_rollback=False).exclude(rules=[]).values_list("pk", flat=True)
-    )
-    for record in preview_records(numbers) if numbers else ():
-        commits = get_bot_commits(record.authorship)
-        for version in load_versions(record.version_ids) if commits else ():
-            yield from (
-                (version, row["id"])
-                for row in get_commits(version)
-                if row["id"] in commits and BEFORE_STARTING_COMMIT_KEY not in row
-            )
-
-
-def _add_writers(version: ArtifactVersion, commit: str, origin: CommitOrigin | None) -> None:
-    """Keep these people from approving alone. An unmatched username may be the bot's, and delays nothing."""
-    writers = origin.writers if origin else ()
-    accounts = load_accounts(writers)
-    if people := [row for row in writers if identify(row, accounts).get("is_bot") is False]:
-        add_pull_request_authors(version, commit, people)
