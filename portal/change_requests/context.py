@@ -18,6 +18,7 @@ from portal.change_requests.decision import build_decision_panel
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.diff import build_diff_rows, select_summary_rows, summarize_diff
 from portal.change_requests.final_step import get_copy_url
+from portal.change_requests.further_authors import build_further_authors
 from portal.change_requests.gates_and_approvals import (
     get_gate_rows,
     get_other_reviews,
@@ -217,6 +218,7 @@ def _build_evidence_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
     return {
         "flaws": detail.vulnerabilities,
         "items": [item.artifact_version for item in detail.items],
+        "further_authors": build_further_authors(detail),
         "statement_fields": format_statement_fields(detail),
         "statement_json": format_statement_json(detail),
     }

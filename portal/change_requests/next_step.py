@@ -25,6 +25,7 @@ from portal.change_requests.stopping import describe_stopping, describe_wait_for
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url, is_listed
 from releases.changes.responders import describe_who_can_deploy, describe_who_can_unlock
 from releases.clearance.queue_order import find_request_ahead_in_queue
+from releases.contents.stored_summary import AuthorSource, get_summary
 from releases.context.dry_run import DryRunResult
 from releases.reasons import Effect, Wait
 from releases.reasons.stored import get_reasons, get_unaccepted_risk
@@ -60,6 +61,16 @@ def _describe_checking(detail: ChangeRequestDetail) -> NextStep:
             text=(
                 "The deployment target validates the change before approvals are requested. "
                 "Nothing is modified."
+            ),
+        )
+    summary = get_summary(detail.change_request)
+    if summary and summary.author_source == AuthorSource.UNREAD:
+        return NextStep(
+            tone="active",
+            title="Reading the repository",
+            text=(
+                "Approvals are requested once the Git provider shows who pushed the commits. If it does "
+                "not answer within two minutes, two people must review the change."
             ),
         )
     return NextStep(

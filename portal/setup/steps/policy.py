@@ -93,7 +93,7 @@ class PolicyStep(SetupStep):
             or state.project.repositories.active()
         ):
             return StepProgress(is_done, messages)
-        purpose = "Connect a repository to show who is behind bots' commits."
+        purpose = "Connect a repository, so that nobody can approve what they pushed under another address."
         label = "Connect repository" + (" for code review" if state.reads_code_reviews else "")
         url = reverse("forges:repositories", args=[state.project.slug])
         return StepProgress(is_done, [*messages, purpose], links=[(url, label)])
