@@ -66,6 +66,11 @@ artifact_patterns: list[URLPattern | URLResolver] = [
         name="add-authors",
     ),
     path(
+        "artifact-versions/<int:pk>/authors/<int:position>/confirm/",
+        artifacts.ConfirmAuthor.as_view(),
+        name="confirm-author",
+    ),
+    path(
         "artifact-versions/<int:pk>/evidence/",
         artifacts.AddEvidenceToVersion.as_view(),
         name="add-evidence",

@@ -23,6 +23,7 @@ from audit.models import Event
 from catalog.api.json_list import clean_form
 from catalog.views.csv_download import stream_csv
 from common.periods import Period
+from releases.api.change_request_serializers import ExemptCommitSerializer
 from releases.evaluation.change_summary import MAX_COMMITS
 from releases.states import Independence, TestingStatus
 
@@ -77,6 +78,7 @@ class ReportRowSerializer(serializers.Serializer[Any]):
     authors = ReportPersonSerializer(many=True)
     merged_by = ReportPersonSerializer(many=True, help_text="Those who only merged commits.")
     code_review = serializers.CharField(help_text="passed, failed, inconclusive or not_checked.")
+    exempt_commits = ExemptCommitSerializer(many=True)
     reviewers = ReportPersonSerializer(many=True)
     pull_requests = serializers.ListField(child=serializers.CharField())
     approvers = ReportApproverSerializer(many=True)

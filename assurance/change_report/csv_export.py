@@ -15,7 +15,7 @@ COLUMNS: Final = (
     "change_request", "project", "environment", "service", "version", "deployed_at", "kind", "result",
     "reason", "tickets", "requested_by", "commit_count", "commits", "authors", "code_review", "reviewers",
     "pull_requests", "approvers", "confirmed_by", "tests", "independent", "exceptions", "exception_details",
-    "notes", "deployment", "finding", "merged_by", "corrections",
+    "notes", "deployment", "finding", "merged_by", "corrections", "exempt_commits",
 )  # fmt: skip
 
 _CONVERTIBLE: Final = re.compile(
@@ -60,6 +60,7 @@ def _get_cells(row: ReportRow) -> dict[str, Any]:
         "notes": " ".join(row.notes),
         "merged_by": _join_names(row.merged_by),
         "corrections": " ".join(row.corrections),
+        "exempt_commits": _keep_as_text(" ".join(item["commit"] for item in row.exempt_commits)),
     }
 
 

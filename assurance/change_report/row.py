@@ -1,6 +1,6 @@
 """One row of the change report."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -75,6 +75,7 @@ class ReportRow:
         kind: a ``ChangeKind``, ``standard``, ``import``, ``unregistered`` or ``outside``.
         result: the deployment's state. For an outside change: open, accepted, superseded or resolved.
         commits: at most ``MAX_COMMITS`` of the ``commit_count`` IDs.
+        exempt_commits: each ``commit`` that an allowed ``bot`` pushed without a review.
         notes: facts for the auditor that are not exceptions.
         corrections: the dated discoveries that the row includes.
         needs_repository: whether a connected repository could show that it is independent.
@@ -100,6 +101,7 @@ class ReportRow:
     authors: Sequence[Person] = ()
     merged_by: Sequence[Person] = ()
     code_review: str = "not_checked"
+    exempt_commits: Sequence[Mapping[str, str]] = ()
     reviewers: Sequence[Person] = ()
     pull_requests: Sequence[str] = ()
     approvers: Sequence[Approver] = ()
@@ -109,6 +111,7 @@ class ReportRow:
     independence_basis: str = ""
     exceptions: Sequence[ChangeException] = ()
     notes: Sequence[str] = ()
+    people_in_notes: Sequence[Person] = ()
     corrections: Sequence[str] = ()
     is_reconstructed: bool = False
     needs_repository: bool = False

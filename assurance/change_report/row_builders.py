@@ -1,6 +1,6 @@
 """Turn the records from ``queries`` into rows of the change report."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final, TypeAlias
@@ -16,6 +16,7 @@ from assurance.change_report.row import (
 from assurance.rules.approved_before_deployment import REPORT_ONLY_EXCEPTION
 from assurance.rules.no_self_approval import ISSUER_NOTE
 from assurance.rules.tested_and_reviewed import TESTS_FAILED_EXCEPTION
+from common.text_lists import join_first
 from common.ticket_keys import find_ticket_keys
 from models_registry.models import FindingState
 from releases.models import ChangeKind
@@ -29,7 +30,9 @@ from releases.records.notes import (
     describe_corrections,
     describe_holds,
     describe_reviewers,
+    describe_statements,
     explain_independence,
+    get_statement_user_ids,
 )
 from releases.rules.risks.classification import EXPECTED_IN_ROLLBACK
 from releases.states import Independence, TestingStatus
@@ -53,7 +56,7 @@ def get_user_ids(record: Record) -> Iterator[int | None]:
         yield from (fix["recorded_by_id"], fix["reviewed_by_id"])
     if "decisions" in record:
         result = _get_result(record)
-        yield from (*result["authors"], *result["merged_by"])
+        yield from (*result["authors"], *result["merged_by"], *get_statement_user_ids(result))
         yield from (record["code_review"] or {}).get("reviewers", ())
         yield from (pk for row in record["decisions"] for pk in (row["user"], *row["principals"]))
         yield from (pk for risk in record["risks"] or () for pk, _ in risk.get("reviewers", ()))
@@ -87,6 +90,8 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
     corrections = [
         (datetime.fromisoformat(time), cause, after) for time, cause, after in record["corrections"]
     ]
+    names = {pk: people[pk].name for pk in get_statement_user_ids(result)}
+    exempt = review.get("exempt_commits", [])
     notes = {
         _describe_immediate_rollback(record, people): record["is_immediate"],
         "A user stopped the deployment.": record["was_stopped"],
@@ -95,10 +100,12 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         **dict.fromkeys(record["file_warnings"], True),
         f"Not applied: {record['not_applied']}.": record["not_applied"],
         **dict.fromkeys(explain_independence(result), True),
+        **dict.fromkeys(describe_statements(result, names), True),
         **{text: code == queries.FALLBACK for code, text, _, _ in record["remarks"] or ()},
         _REVIEWING_AUTHOR_NOTE: review.get("status") == "passed"
         and {*review["reviewers"]} & {*result["authors"]},
         _BOT_PUSHES_NOTE: review.get("status") == "passed" and not review["reviewers"],
+        _describe_exempt_commits(exempt): exempt,
         ISSUER_NOTE: record["has_token_issuer"],
         RECONSTRUCTED: record["is_reconstructed"],
     }
@@ -120,6 +127,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         commit_count=commits["count"],
         authors=_get_authors(result, people),
         merged_by=[people[pk] for pk in result["merged_by"]],
+        exempt_commits=exempt,
         code_review=review.get("status", "not_checked"),
         reviewers=[people[pk] for pk in review.get("reviewers", ())],
         pull_requests=[row["url"] for row in review.get("pull_requests", ()) if row["url"]],
@@ -130,6 +138,7 @@ def _build_deployment(key: int, at: datetime, record: Record, people: People) ->
         independence_basis=result.get("basis", ""),
         exceptions=exceptions,
         notes=[note for note, applies in notes.items() if applies],
+        people_in_notes=[people[pk] for pk in names],
         corrections=list(dict.fromkeys(describe_corrections(record["result"], corrections))),
         is_reconstructed=record["is_reconstructed"],
         needs_repository=result["independent"] == Independence.UNKNOWN
@@ -160,6 +169,11 @@ def _get_kind(record: Record) -> str:
         return "import"
     is_standard = record["is_standard"] and not record["report_only"]
     return "standard" if is_standard and record["kind"] == ChangeKind.PROMOTION else record["kind"]
+
+
+def _describe_exempt_commits(exempt: Sequence[Mapping[str, str]]) -> str:
+    commits = join_first([f"{row['commit'][:8]} by {row['bot']}" for row in exempt])
+    return f"Exempt from code review, as pushes that the policy allows: {commits}."
 
 
 def _get_authors(result: IndependenceResult, people: People) -> list[Person]:

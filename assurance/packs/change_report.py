@@ -30,6 +30,7 @@ _MEANINGS: Final = {
     "environment": "Current name of the environment",
     "exception_details": "Descriptions and resolutions of the exceptions",
     "exceptions": f"Any of: {', '.join(ExceptionCode.values)}",
+    "exempt_commits": "IDs of the commits that an allowed bot pushed without a review",
     "independent": "Whether someone other than its author approved every part: yes, no or unknown",
     "kind": "promotion, standard, emergency, rollback, import, unregistered, outside or not_watched",
     "merged_by": "Names of those who only merged commits, according to the Git provider",
@@ -104,6 +105,7 @@ def _make_erasable(rows: Iterable[ReportRow], pseudonyms: set[str]) -> Iterator[
     """Collect the pseudonyms by which an erasure finds the pack, and drop the names that have none."""
     for row in rows:
         people = [row.requested_by, *row.authors, *row.reviewers, *row.confirmed_by, *row.merged_by]
+        people += row.people_in_notes
         people += [person for item in row.approvers for person in item.on_behalf_of]
         people += [item.person for item in row.approvers] + [item.person for item in row.exceptions]
         pseudonyms.update(person.pseudonym for person in people if person and person.pseudonym)

@@ -6,6 +6,7 @@ from django.db import transaction
 
 from audit.recording.record import record
 from catalog.access.issuers import get_responsible_user
+from catalog.artifacts.author_statements import add_stated_authors
 from catalog.artifacts.authors import format_authors, merge_authors, validate_authors
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.audit_events import CatalogEvent
@@ -29,7 +30,8 @@ def add_authors(
 ) -> ArtifactVersion:
     """Add authors to a version. Authors cannot be removed, and the user who adds them cannot approve it.
 
-    They also count as the people behind the version's commits by coding agents.
+    They also count as the people behind the version's commits by coding agents. Adding an author whom
+    another person added confirms that person's statement.
 
     Args:
         authors_since: the commit after which the author list is now complete. It covers skipped versions
@@ -47,13 +49,15 @@ def add_authors(
     submitted, errors = validate_authors(authors)
     raise_if_errors(errors | collect_field_errors(version, "authors_since"))
     is_directed = _attribute_agent_commits(version, submitted, None)
-    is_new = any(author not in version.authors for author in submitted)
+    had_authors, responsible = bool(version.authors), get_responsible_user(by)
+    new_authors = [author for author in submitted if author not in version.authors]
+    is_new = add_stated_authors(version, submitted, responsible)
     if not (is_new or is_directed or authors_since):
         raise InvalidInput.for_field("authors", f"{version} already lists all of these authors.")
-    if not version.authors and not submitted:
+    if not had_authors and not submitted:
         raise InvalidInput.for_field("authors", f"{version} has no authors yet. Add at least one.")
-    version.authors_named_by = sorted({*version.authors_named_by, get_responsible_user(by).pk})
-    _save(version, submitted, by)
+    version.authors_named_by = sorted({*version.authors_named_by, responsible.pk})
+    _save(version, new_authors or submitted, by)
     return version
 
 
@@ -65,8 +69,9 @@ def add_pull_request_authors(
     """Add the people behind the pull request that contains a coding agent's commit. Idempotent."""
     version = lock_row(version)
     is_directed = _attribute_agent_commits(version, authors, commit)
-    if is_directed or any(author not in version.authors for author in authors):
-        _save(version, authors, get_system_user())
+    new_authors, system = [row for row in authors if row not in version.authors], get_system_user()
+    if add_stated_authors(version, authors, system) or is_directed:
+        _save(version, new_authors, system)
 
 
 def _attribute_agent_commits(
@@ -89,14 +94,19 @@ def _attribute_agent_commits(
 
 
 def _save(version: ArtifactVersion, authors: Sequence[Mapping[str, str]], by: User) -> None:
-    new_authors = [author for author in authors if author not in version.authors]
-    version.authors = merge_authors(version.authors, new_authors)
-    version.save(update_fields=["authors", "authors_since", "registered_since", "authors_named_by"])
+    fields = (
+        "authors",
+        "author_statements",
+        "authors_since",
+        "registered_since",
+        "authors_named_by",
+    )
+    version.save(update_fields=fields)
     record(
         CatalogEvent.AUTHORS_ADDED,
         subject=version,
         by=by,
-        private={"authors": format_authors(new_authors) or "nobody else"},
+        private={"authors": format_authors(authors) or "nobody else"},
         number_of_authors=len(version.authors),
         authors_since=version.authors_since,
     )

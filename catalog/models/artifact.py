@@ -156,6 +156,8 @@ class ArtifactVersion(Confirmable):
     """IDs of the people who stated that they produced this version from a model registry."""
     vouched_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
     """The commit of a confirmed job that stated the same. ``authors`` includes the job's people."""
+    author_statements = models.JSONField(default=dict, db_default={}, blank=True)
+    """Position in ``authors`` → the people who added it; see ``catalog.artifacts.author_statements``."""
     build_url = URLField(max_length=500, blank=True)
     registered_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     registered_at = models.DateTimeField(auto_now_add=True)

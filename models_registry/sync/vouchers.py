@@ -2,6 +2,7 @@
 
 from django.db.models import Q
 
+from catalog.artifacts.author_statements import add_stated_authors
 from catalog.artifacts.authors import VOUCHED_KEY
 from catalog.db.locking import lock_row
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
@@ -46,8 +47,8 @@ def _update_version(row: ModelVersion, vouchers: list[Voucher]) -> None:
         version.authors = _mark_registry_names(version.authors, get_version_authors(row))
     # Records find later authors by their position, so these are only ever appended.
     for voucher in vouchers:
-        version.authors += [author for author in voucher.authors if author not in version.authors]
-    version.save(update_fields=["authors", "vouched_by", "vouched_commit"])
+        add_stated_authors(version, voucher.authors, voucher.vouched_by)
+    version.save(update_fields=["authors", "author_statements", "vouched_by", "vouched_commit"])
 
 
 def _mark_registry_names(

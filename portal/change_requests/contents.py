@@ -19,7 +19,9 @@ from releases.records.notes import (
     RECONSTRUCTED,
     SELF_APPROVED,
     describe_corrections,
+    describe_statements,
     explain_independence,
+    get_statement_user_ids,
 )
 
 MAX_COMMITS: Final = 5
@@ -53,7 +55,9 @@ def get_ticket_url(ticket: str, detail: ChangeRequestDetail) -> str:
 
 
 def _build_code_review(result: dict[str, Any] | None) -> dict[str, Any] | None:
-    if not result or not (result["reviewers"] or result["problems"]):
+    if not result or not (
+        result["reviewers"] or result["problems"] or result.get("exempt_commits")
+    ):
         return None
     reviewers = User.objects.filter(pk__in=result["reviewers"])
     return {**result, "reviewers": sorted(user.display_name for user in reviewers)}
@@ -70,12 +74,14 @@ def _build_independence(detail: ChangeRequestDetail) -> dict[str, Any] | None:
         return None
     corrections = [(row.recorded_at, row.cause, row.result) for row in record.corrections.all()]
     result = corrections[-1][2] if corrections else record.result
+    speakers = User.objects.filter(pk__in=get_statement_user_ids(result))
     return {
         "value": result["independent"],
         "notes": [
             *([SELF_APPROVED] if result["is_self_approved"] else ()),
             *(DOUBTS[doubt] for doubt in result["doubts"] if doubt == Doubt.UNKNOWN_AUTHOR),
             *explain_independence(result),
+            *describe_statements(result, {user.pk: user.display_name for user in speakers}),
             *dict.fromkeys(describe_corrections(record.result, corrections)),
         ],
     }

@@ -20,7 +20,8 @@ SELECT json_build_object(
             ORDER BY username
         ),
         'pull_requests', cr.code_review -> 'pull_requests',
-        'problems', cr.code_review -> 'problems'
+        'problems', cr.code_review -> 'problems',
+        'exempt_commits', coalesce(cr.code_review -> 'exempt_commits', '[]')
     ) END,
     'state_since', {state_since},
     'requested_by', u.username,

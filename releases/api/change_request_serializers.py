@@ -435,6 +435,13 @@ class CodeReviewProblemSerializer(serializers.Serializer[Any]):
     message = serializers.CharField()
 
 
+class ExemptCommitSerializer(serializers.Serializer[Any]):
+    """A commit that nobody reviewed, because the policy lets this bot push it."""
+
+    commit = serializers.CharField()
+    bot = serializers.CharField(help_text="Its username at the Git provider.")
+
+
 class CodeReviewResultSerializer(serializers.Serializer[Any]):
     """The result over all changed items, also if the gate only warns or was waived."""
 
@@ -444,6 +451,7 @@ class CodeReviewResultSerializer(serializers.Serializer[Any]):
     )
     pull_requests = ReviewedPullRequestSerializer(many=True)
     problems = CodeReviewProblemSerializer(many=True)
+    exempt_commits = ExemptCommitSerializer(many=True)
 
 
 class ChangeRequestSerializer(serializers.Serializer[Any]):

@@ -19,6 +19,13 @@ class Decision(TypedDict):
     principals: list[int]
 
 
+class AuthorStatement(TypedDict):
+    """An author whom only one person has named, after the decision."""
+
+    author: Party
+    by: list[int]
+
+
 class Authorship(TypedDict):
     """The input of ``assess_independence``.
 
@@ -45,6 +52,7 @@ class Authorship(TypedDict):
     is_report_only: bool
     author_source: NotRequired[str]
     mergers: NotRequired[list[int]]
+    statements: NotRequired[list[AuthorStatement]]
 
 
 def identify(author: Mapping[str, str], accounts: Accounts) -> Party:
@@ -67,5 +75,6 @@ def get_user_ids(parties: Iterable[Party]) -> set[int]:
 
 def iter_parties(authorship: Authorship) -> Iterator[Party]:
     yield from (*authorship["authors"], *authorship["skipped"])
+    yield from (row["author"] for row in authorship.get("statements", ()))
     for origin in authorship["origins"]:
         yield from (*origin["writers"], *origin["merged_by"])

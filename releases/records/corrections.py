@@ -13,8 +13,9 @@ from catalog.models import IdentityKind
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.contents.code_reviews import CommitOrigin
 from releases.models import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
+from releases.records.added_authors import add_authors, list_added_authors
 from releases.records.authors import iter_commits, list_lookups, load_accounts, load_versions
-from releases.records.authorship import Accounts, Authorship, get_user_ids, identify, iter_parties
+from releases.records.authorship import Accounts, Authorship, identify, iter_parties
 from releases.records.independence import build_assessment
 from releases.records.writing import reconstruct_records
 from releases.states import OPEN_STATES
@@ -99,17 +100,10 @@ def _correct_authors(records: Sequence[ChangeRecord]) -> None:
     versions = {
         row.pk: row for row in load_versions([pk for row in records for pk in row.version_ids])
     }
-    added = {
-        record.pk: [
-            author
-            for pk, count in zip(record.version_ids, record.author_counts, strict=True)
-            for author in versions[pk].authors[count:]
-            if needs_account(author) and BEFORE_STARTING_COMMIT_KEY not in author
-        ]
-        for record in records
-    }
+    added = {record.pk: list(list_added_authors(record, versions)) for record in records}
+    authors = [row.author for rows in added.values() for row in rows]
     accounts = load_accounts(
-        author for row in records for author in (*added[row.pk], *row.assessments[-1].identities)
+        authors + [row for record in records for row in record.assessments[-1].identities]
     )
     corrections, lookups = [], list[CommitLookup]()
     for record in records:
@@ -120,7 +114,7 @@ def _correct_authors(records: Sequence[ChangeRecord]) -> None:
             if authorship == before
             else CorrectionCause.IDENTITY_LINKED
         )
-        _add_authors(authorship, added[record.pk], accounts)
+        add_authors(authorship, added[record.pk], accounts)
         if authorship != before:
             corrections.append(_build_correction(record, authorship, cause))
             lookups += list_lookups(record, authorship, [versions[pk] for pk in record.version_ids])
@@ -136,17 +130,6 @@ def _link(authorship: Authorship, accounts: Accounts) -> Authorship:
         if "user" in (account := identify(party.get("identity", {}), accounts)):
             party.update(account)
     return authorship
-
-
-def _add_authors(
-    authorship: Authorship, added: Sequence[Mapping[str, str]], accounts: Accounts
-) -> None:
-    authors = authorship["authors"]
-    for author in () if authorship["is_rollback"] else added:
-        party = identify(author, {}) | identify(author, accounts)
-        is_listed = any(party.get("identity", {}) == row.get("identity") for row in authors)
-        if party and not is_listed and party.get("user") not in get_user_ids(authors):
-            authors.append({**party, "own_commits": []})
 
 
 def _build_correction(

@@ -27,6 +27,7 @@ class IndependenceResult(TypedDict):
         covered_doubts: those that two people made up for.
         unmatched: the identities of authors without an account, with ``{}`` for one who has no name.
         basis: the ``AuthorSource`` on which independence rests. Absent without commits, and before 0.7.0.
+        statements: each unconfirmed author's account, if any, and the user who named them.
     """
 
     independent: str
@@ -38,6 +39,7 @@ class IndependenceResult(TypedDict):
     unmatched: list[dict[str, str]]
     merged_by: list[int]
     basis: NotRequired[str]
+    statements: NotRequired[list[tuple[int | None, int]]]
 
 
 def build_assessment(authorship: Authorship) -> dict[str, Any]:
@@ -101,6 +103,8 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
     }
     if authorship.get("author_source") and judged:
         result["basis"] = _get_basis(authorship, origins)
+    if statements := authorship.get("statements"):
+        result["statements"] = [(row["author"].get("user"), row["by"][0]) for row in statements]
     return result
 
 

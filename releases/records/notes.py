@@ -81,6 +81,19 @@ def explain_independence(result: IndependenceResult) -> Iterator[str]:
         )
 
 
+def describe_statements(result: IndependenceResult, names: Mapping[int, str]) -> Iterator[str]:
+    for author, speaker in result.get("statements", ()):
+        name = names[author] if author else "someone without an account"
+        yield (
+            f"After the decision, {names[speaker]} named {name} as an author. This does not count "
+            "until another person confirms it on the version's page."
+        )
+
+
+def get_statement_user_ids(result: IndependenceResult) -> set[int]:
+    return {pk for statement in result.get("statements", ()) for pk in statement if pk}
+
+
 def describe_corrections(
     recorded: IndependenceResult, corrections: Sequence[tuple[datetime, str, IndependenceResult]]
 ) -> Iterator[str]:

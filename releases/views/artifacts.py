@@ -4,7 +4,7 @@ from typing import Any, BinaryIO, cast
 
 from django.core.files.uploadedfile import UploadedFile
 from django.db.models import Count, Exists, OuterRef, Q
-from django.http import FileResponse, HttpRequest, HttpResponse
+from django.http import FileResponse, Http404, HttpRequest, HttpResponse
 from django.http.response import HttpResponseBase
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
@@ -42,6 +42,7 @@ from releases.model_review.cards.section import get_card_summary
 from releases.model_review.comparison.pages import compare_in_environment, is_comparable
 from releases.models import ChangeRequest, Evidence, Release
 from releases.quarantine.lookup import find_version_quarantines
+from releases.views.author_statements import list_statements
 from releases.views.releases import ReleasePage, deployed_environments_subquery
 
 PAGE_SIZE = 25
@@ -122,6 +123,7 @@ class ArtifactVersionPage(Page):
             "may_add_evidence": permissions.has(Permission.ADD_EVIDENCE),
             "may_seal": permissions.has(Permission.CREATE_RELEASE),
             "may_name_authors": permissions.has(Permission.REGISTER_ARTIFACT),
+            "statements": list_statements(version, self.caller),
             "authors_form": MissingAuthorsForm(),
             "evidence_form": EvidenceForm(),
             "mixed_form": MixedReportsForm(),
@@ -142,6 +144,20 @@ class AddAuthors(PageAction, ArtifactVersionPage):
     def perform_action(self, fields: dict[str, Any]) -> str:
         add_authors(self.version, **fields, by=self.caller)
         return f"Authors added to {self.version}. Neither you nor its authors can approve this version."
+
+    def get_success_url(self) -> str:
+        return reverse("releases:artifact-version", args=[self.version.pk])
+
+
+class ConfirmAuthor(PageAction, ArtifactVersionPage):
+    """``/artifact-versions/<id>/authors/<position>/confirm/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        position = self.kwargs["position"]
+        if str(position) not in self.version.author_statements:
+            raise Http404
+        add_authors(self.version, authors=[self.version.authors[position]], by=self.caller)
+        return "Author confirmed."
 
     def get_success_url(self) -> str:
         return reverse("releases:artifact-version", args=[self.version.pk])

@@ -35,6 +35,7 @@ class _ItemReview:
     source: ReviewedRange
     reviewers: set[int] = field(default_factory=set)
     authors: set[int] = field(default_factory=set)
+    exempt: list[Merge] = field(default_factory=list)
     problems: list[tuple[str, ReviewProblem]] = field(default_factory=list)
     """Each with its commit, which is empty for a problem of the whole range."""
 
@@ -95,7 +96,9 @@ def _check_merges(selected: _ItemReview, gate: Gate, matcher: ReviewerMatcher) -
         result = matcher.find_reviewers(merge)
         if isinstance(result, set):
             review.reviewers |= result
-        elif not matcher.is_allowed_push(merge, gate):
+        elif matcher.is_allowed_push(merge, gate):
+            review.exempt.append(merge)
+        else:
             review.problems.append((merge.commit, result))
             review.authors |= matcher.find_authors(merge)
     return review
@@ -147,9 +150,7 @@ def _build_finding(
 def _get_outcome(gate: Gate, review: _ItemReview) -> GateOutcome:
     version, problems = review.step.to, review.problems
     if not problems:
-        bots = (
-            " or from an allowed bot" if any(row.pushed_by for row in review.source.merges) else ""
-        )
+        bots = " or from an allowed bot" if review.exempt else ""
         return GateOutcome.for_item(
             version,
             GateVerdict.PASS,
@@ -199,6 +200,7 @@ def _summarize(reviews: Sequence[_ItemReview], *, is_complete: bool) -> dict[str
     pulls = {
         (row.number, row.url) for review in reviews for row in review.source.merges if row.number
     }
+    exempt = {row.commit: row.pushed_by for review in reviews for row in review.exempt}
     status = "passed" if reviews and is_complete else "not_checked"
     if problems:
         status = "failed" if any(review.has_failed for review in reviews) else "inconclusive"
@@ -206,6 +208,7 @@ def _summarize(reviews: Sequence[_ItemReview], *, is_complete: bool) -> dict[str
         "status": status,
         "reviewers": sorted({pk for review in reviews for pk in review.reviewers}),
         "pull_requests": [{"number": number, "url": url} for number, url in sorted(pulls)],
+        "exempt_commits": [{"commit": commit, "bot": bot} for commit, bot in exempt.items()],
         "problems": [
             {"commit": commit, "code": row.value, "message": row.label} for commit, row in problems
         ],

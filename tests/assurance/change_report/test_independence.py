@@ -5,9 +5,10 @@ import pytest
 from catalog.actions.add_authors import add_authors
 from catalog.actions.add_identity import add_identity
 from catalog.actions.remove_identity import remove_identity
+from catalog.errors import InvalidInput
 from catalog.models import User
 from releases.contents.code_reviews import CommitOrigin
-from releases.models import ChangeRecord, CommitLookup
+from releases.models import ChangeRecord, ChangeRequest, CommitLookup
 from releases.records.corrections import add_origins
 from tests import factories
 from tests.assurance.change_facts.comparison import store
@@ -174,16 +175,46 @@ def test_unverified_address_stays_unknown():
     assert run_check("authors-known").standing == "met"
 
 
-def test_author_who_is_added_to_a_skipped_build_later_is_a_correction():
+def test_added_author_is_a_statement_until_another_person_confirms_it():
     team = Team()
     skipped = team.build("ben")
     ship(team, team.build("ben"), team.cai)
+    add_authors(skipped, authors=[author("zoe@example.org")], by=team.ben)
     store()
 
     add_authors(skipped, authors=[author("cai")], by=team.ann)
 
+    assert_result("yes", [], "met")
+    statement = f"{team.ann.display_name} named {team.cai.display_name} as an author"
+    assert statement in " ".join(read_rows()[0].notes)
+    assert statement in team.read(ChangeRequest.objects.get(), team.ben)
+    with pytest.raises(InvalidInput):
+        add_authors(skipped, authors=[author("cai")], by=team.ann)
+    store()
+
+    skipped.refresh_from_db()
+    position = skipped.authors.index(author("cai"))
+    url = f"/artifact-versions/{skipped.pk}/authors/{position}/confirm/"
+    assert url in team.browser(team.ben).get(f"/artifact-versions/{skipped.pk}/").text
+    assert team.browser(team.ben).post(url).status_code == 302
+
     assert run_check("makers-did-not-sign").exceptions == 1
-    assert "from yes to no" in read_rows()[0].corrections[0]
+    assert "from yes to no" in read_rows()[0].corrections[-1]
+
+
+@pytest.mark.parametrize("second", ["delegate", "colleague", "ci"])
+def test_added_author_is_confirmed_under_any_address_but_not_by_a_delegate(second):
+    team = Team(4, protected=False)
+    add_identity(team.cai, kind="scm_login", value="cai-at-work", by=team.admin)
+    version = team.build("ben")
+    ship(team, version, team.cai)
+    delegate(team, team.ann, "developer", team.dev)
+
+    add_authors(version, authors=[author("cai")], by=team.ann)
+    by = {"delegate": team.dev, "colleague": team.ben, "ci": team.ci}[second]
+    add_authors(version, authors=[{"login": "cai-at-work"}], by=by)
+
+    assert read_rows()[0].independent == ("yes" if second == "delegate" else "no")
 
 
 def test_delegate_is_named_and_counts_as_the_author_who_is_linked_later():

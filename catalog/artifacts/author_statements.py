@@ -1,0 +1,57 @@
+"""An author whom a person adds to a version is that person's statement, until someone else repeats it.
+
+A statement excludes the author from approving at once. It changes an earlier change record only when it is
+confirmed, so that one person cannot turn an honest approval into a self-approval.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import combinations
+from typing import TypeAlias
+
+from django.utils import timezone
+
+from catalog.access.delegations import load_delegations
+from catalog.artifacts.authors import merge_authors
+from catalog.models import ArtifactVersion, User
+
+Speaker: TypeAlias = list[int]
+"""The ID of the person who named an author, followed by those whose delegate they were."""
+
+
+def add_stated_authors(
+    version: ArtifactVersion, authors: Sequence[Mapping[str, str]], by: User
+) -> bool:
+    """Change the locked version without saving it. Return whether anything is new.
+
+    Args:
+        by: the responsible user. What confirmed CI or Gatehouse itself adds needs no confirmation.
+    """
+    count, before = len(version.authors), dict(version.author_statements)
+    version.authors = merge_authors(version.authors, authors)
+    speaker = _get_speaker(version, by) if by.is_person else None
+    for position in map(version.authors.index, authors):
+        speakers = version.author_statements.get(str(position), [])
+        if speaker is None:
+            version.author_statements.pop(str(position), None)
+        elif (speakers or position >= count) and by.pk not in get_speaker_ids(speakers):
+            version.author_statements[str(position)] = [*speakers, speaker]
+    return len(version.authors) > count or version.author_statements != before
+
+
+def _get_speaker(version: ArtifactVersion, person: User) -> Speaker:
+    delegations = load_delegations(version.artifact.project_id)
+    return [person.pk, *sorted(delegations.principals_of(person.pk, timezone.now()))]
+
+
+def get_speakers(version: ArtifactVersion, position: int) -> list[Speaker]:
+    """Return who named the author at that position; nobody if CI or an earlier version added them."""
+    return list(version.author_statements.get(str(position), ()))
+
+
+def get_speaker_ids(speakers: Iterable[Speaker]) -> list[int]:
+    return list(dict.fromkeys(speaker[0] for speaker in speakers))
+
+
+def is_confirmed(speakers: Sequence[Speaker]) -> bool:
+    """A person and their delegate count once."""
+    return any(set(first).isdisjoint(second) for first, second in combinations(speakers, 2))

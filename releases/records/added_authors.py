@@ -1,0 +1,61 @@
+"""Add to a record the authors that its versions got after the decision."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from catalog.artifacts.author_accounts import needs_account
+from catalog.artifacts.author_statements import Speaker, get_speaker_ids, get_speakers, is_confirmed
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
+from catalog.models import ArtifactVersion
+from releases.contents.parties import Party
+from releases.models import ChangeRecord
+from releases.records.authorship import (
+    Accounts,
+    Authorship,
+    AuthorStatement,
+    get_user_ids,
+    identify,
+)
+
+
+class AddedAuthor(NamedTuple):
+    author: Mapping[str, str]
+    speakers: Sequence[Speaker]
+    """Empty unless a person added the author."""
+
+
+def list_added_authors(
+    record: ChangeRecord, versions: Mapping[int, ArtifactVersion]
+) -> Iterator[AddedAuthor]:
+    for pk, count in zip(record.version_ids, record.author_counts, strict=True):
+        for position, author in enumerate(versions[pk].authors[count:], start=count):
+            if needs_account(author) and BEFORE_STARTING_COMMIT_KEY not in author:
+                yield AddedAuthor(author, get_speakers(versions[pk], position))
+
+
+def add_authors(authorship: Authorship, added: Sequence[AddedAuthor], accounts: Accounts) -> None:
+    """Add the confirmed authors, and replace the list of unconfirmed statements."""
+    if authorship["is_rollback"]:
+        return
+    parties = [identify(row.author, {}) | identify(row.author, accounts) for row in added]
+    statements: dict[str, AuthorStatement] = {}
+    for row, party in zip(added, parties, strict=True):
+        if not party or _is_listed(party, authorship["authors"]):
+            continue
+        # Two people can name one account by different addresses.
+        same = [
+            other for other, own in zip(added, parties, strict=True) if _is_listed(party, [own])
+        ]
+        speakers = [speaker for other in same for speaker in other.speakers]
+        if is_confirmed(speakers) or not all(other.speakers for other in same):
+            authorship["authors"].append({**party, "own_commits": []})
+        else:
+            statement: AuthorStatement = {"author": party, "by": get_speaker_ids(speakers)}
+            statements.setdefault(str(party.get("user") or party["identity"]), statement)
+    if statements or "statements" in authorship:
+        authorship["statements"] = list(statements.values())
+
+
+def _is_listed(party: Party, authors: Sequence[Party]) -> bool:
+    has_identity = any(party.get("identity", {}) == row.get("identity") for row in authors)
+    return has_identity or party.get("user") in get_user_ids(authors)

@@ -1,0 +1,34 @@
+"""Show and confirm the authors whom people added to a version."""
+
+from typing import NamedTuple
+
+from catalog.artifacts.author_statements import get_speaker_ids, get_speakers, is_confirmed
+from catalog.models import ArtifactVersion, User
+
+
+class StatementRow(NamedTuple):
+    position: int
+    authors: list[dict[str, str]]
+    """The one author, as ``releases/authors.html`` expects it."""
+    speakers: list[str]
+    is_confirmed: bool
+    is_own: bool
+
+
+def list_statements(version: ArtifactVersion, viewer: User) -> list[StatementRow]:
+    """Run one query if there are any."""
+    by_position = {
+        position: get_speakers(version, position)
+        for position in sorted(map(int, version.author_statements))
+    }
+    users = User.objects.in_bulk([row[0] for speakers in by_position.values() for row in speakers])
+    return [
+        StatementRow(
+            position,
+            [version.authors[position]],
+            [users[pk].display_name for pk in get_speaker_ids(speakers)],
+            is_confirmed(speakers),
+            is_own=viewer.pk in get_speaker_ids(speakers),
+        )
+        for position, speakers in by_position.items()
+    ]
