@@ -39,7 +39,7 @@ def add_authors(authorship: Authorship, added: Sequence[AddedAuthor], accounts: 
         return
     parties = [identify(row.author, {}) | identify(row.author, accounts) for row in added]
     statements: dict[str, AuthorStatement] = {}
-    for row, party in zip(added, parties, strict=True):
+    for party in parties:
         if not party or _is_listed(party, authorship["authors"]):
             continue
         # Two people can name one account by different addresses.

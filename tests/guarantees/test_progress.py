@@ -29,6 +29,7 @@ from releases.reasons import Notice
 from releases.reasons.stored import get_reasons
 from tests import factories
 from tests.catalog.protection.helpers import approved
+from tests.releases.approvals.authors.test_difference import commit
 from tests.releases.approvals.conditions.scenario import MixedTeam
 from tests.releases.team import NAMES, Team
 from tests.support.suites import sample
@@ -136,21 +137,28 @@ class RandomTeam(MixedTeam):
                 paths[name] = random.choice([MIGRATION, "README.md", "app.py"])
             versions.append(self.commit(paths))
             authors["image"] = set(paths)
-        seats = []
+        seats, everyone = [], set().union(*authors.values())
+
+        def add_seat(members: set[str], matched: set[str]) -> None:
+            seats.append(Seat(members, everyone if matched == {STRANGER} else matched))
+
         for rule in self.rules:
             kinds = rule.get("when", {}).get("kinds", authors)
             if matched := set().union(*(authors.get(kind, ()) for kind in kinds)):
                 members = {name for name in self.names if self.get_roles(name) & set(rule["roles"])}
-                seats.append(Seat(members, matched))
+                add_seat(members, matched)
         # The paths of a first deployment are unknown.
         if self.owners and paths and (MIGRATION in paths.values() or not self.has_image):
-            seats.append(Seat(set(self.owners), set().union(*authors.values())))
+            writers = {name for name in paths if paths[name] == MIGRATION or not self.has_image}
+            add_seat(set(self.owners), writers)
         self.has_image |= bool(paths)
         return versions, seats
 
     def commit(self, paths: dict[str, str]):
         """Build one commit by each author, which changes one path."""
-        return self.build(*paths, changed_paths=sorted(set(paths.values())), other_commits=[])
+        commits = [commit(name, path, number=next(self.numbers)) for name, path in paths.items()]
+        source = {"commit": commits[0]["id"], "commits": commits, "other_commits": []}
+        return self.build(**source, changed_paths=sorted(set(paths.values())))
 
     def find_delegate(self, seats: list[Seat]) -> str | None:
         """Return the colleague who would complete the team and whose own approval is needed least."""

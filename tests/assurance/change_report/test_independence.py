@@ -113,7 +113,7 @@ def test_rollback_to_a_bot_commit_is_independent():
 
 @pytest.mark.parametrize("history", SKIPPED_HISTORY)
 def test_skipped_history_is_not_shown_only_for_the_first_release(history):
-    team = Team()
+    team = Team(protected=history != "since")  # protection would ask a second person
     ship(team, team.build("ben", **SKIPPED_HISTORY[history]), team.cai)
 
     assert_result("unknown", [], "nothing", note="first release")
@@ -208,7 +208,7 @@ def test_added_author_is_confirmed_under_any_address_but_not_by_a_delegate(secon
     add_identity(team.cai, kind="scm_login", value="cai-at-work", by=team.admin)
     version = team.build("ben")
     ship(team, version, team.cai)
-    delegate(team, team.ann, "developer", team.dev)
+    delegate(team, team.ann, "release-manager", team.dev)
 
     add_authors(version, authors=[author("cai")], by=team.ann)
     by = {"delegate": team.dev, "colleague": team.ben, "ci": team.ci}[second]

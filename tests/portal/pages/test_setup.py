@@ -425,6 +425,18 @@ def test_pipeline_needs_ids_or_a_token_and_plain_values(set_up):
     assert page.context["form"]["scopes"].value() == ["read", "artifacts", "releases", "changes"]
 
 
+def test_source_paths_include_the_pipeline_file_dockerfile_and_deploy_script(set_up):
+    assert "without wildcards" in page_text(
+        set_up("pipeline", system="shell", source_paths="api/*")
+    )
+
+    set_up("pipeline", system="shell", source_paths="services/api/, libs")
+
+    project = Project.objects.get(slug="orders")
+    assert project.pipeline_files == ["Dockerfile", "deploy.sh", "release.sh"]
+    assert project.source_paths == {"*": sorted([*project.pipeline_files, "libs", "services/api"])}
+
+
 @pytest.mark.slow
 def test_invalid_workload_can_be_corrected_and_the_script_names_the_image(set_up_as_owner):
     create_cluster("sandbox", server="http://127.0.0.1:1", by=factories.admin())

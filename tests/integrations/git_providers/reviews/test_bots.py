@@ -35,6 +35,13 @@ def test_allowed_bot_applies_to_stored_pushes(team, git):
     assert get_codes(team.refresh(request)) == ["direct_push"]
     team.allow_bot("release-bot", "CHANGELOG.md, apps/*/VERSION")
     assert (team.refresh(request).state, request.code_review["status"]) == ("queued", "passed")
+    exempt = [{"commit": pushed, "bot": "Release-Bot"}]
+    assert f"Exempt: <code>{pushed[:8]}" in team.read(team.ship(request), team.ann)
+    body = team.browser(team.ann).get(f"/api/v1/change-requests/{request.pk}/").json()
+    assert body["code_review"]["exempt_commits"] == exempt
+    assert [row.exempt_commits for row in read_rows() if row.change_request == request.pk] == [
+        exempt
+    ]
 
 
 @both

@@ -9,7 +9,7 @@ from releases.models import ChangeRequest
 from releases.policy.document.conditions import RuleCondition
 from tests import factories
 from tests.assurance.change_report.report import read_rows
-from tests.releases.approvals.conditions.scenario import MixedTeam, get_rules
+from tests.releases.approvals.conditions.scenario import DATABASE, ENGINEERING, MixedTeam, get_rules
 from tests.releases.team import Team, author
 
 pytestmark = pytest.mark.django_db
@@ -216,3 +216,18 @@ def test_condition_matches_only_the_authors_of_its_paths_and_kinds():
     assert match(kinds=("model",)) == {team.mei.pk}
     assert match(artifacts=("api",)) == {team.otto.pk, team.ben.pk, team.cai.pk}
     assert match(gates=("tests",)) is None
+
+
+@pytest.mark.parametrize(("path", "people"), [("README", 2), ("migrations/2.sql", 3)])
+def test_only_owner_of_a_path_approves_it_beside_their_own_commit(path, people):
+    team = MixedTeam(approvals=[ENGINEERING, DATABASE])
+    team.deploy(team.change("README"))
+    commits = [commit("otto", path), commit("ben", "migrations/1.sql")]
+    request = team.request(
+        team.change(path, "migrations/1.sql", commits=commits, commit=commits[0]["id"])
+    )
+
+    states = [team.approve(request, user) for user in (team.otto, team.cai, team.ann)[:people]]
+
+    assert states == [*["awaiting_approval"] * (people - 1), "queued"]
+    assert team.ship(request).record.result["independent"] == "yes"

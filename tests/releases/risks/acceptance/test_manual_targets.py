@@ -35,7 +35,7 @@ def finish(team, request, result="succeeded", exceptions=()):
     rows = create_api_client(team.admin).get("/api/v1/audit/change-report/").json()["results"]
     [row] = (row for row in rows if row["change_request"] == request.number)
     assert [entry["code"] for entry in row["exceptions"]] == list(exceptions)
-    return " ".join(row["notes"])
+    return " ".join(note for note in row["notes"] if not note.startswith("Independence rests"))
 
 
 def test_late_plan_waits_for_one_of_the_approvers(team):
