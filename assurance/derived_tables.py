@@ -14,6 +14,7 @@ from catalog.derived.table import DerivedTable
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.models import ChangeRequest
 from releases.records import corrections
+from releases.records.model_reviews import backfill_model_reviews
 
 Rows: TypeAlias = dict[tuple[type[Model], int], tuple[Any, ...]]
 """The values of one change request's rows in field order, by model and primary key."""
@@ -40,6 +41,7 @@ class ChangeFactsTable(DerivedTable[Rows]):
 
     def prepare(self, keys: Collection[int]) -> None:
         corrections.update_records(keys)
+        backfill_model_reviews(keys)
 
     def derive(self, keys: Collection[int]) -> Mapping[int, Rows]:
         rows: dict[type[Model], Iterable[tuple[Any, ...]]] = {

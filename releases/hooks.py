@@ -1,4 +1,4 @@
-"""What ``releases`` needs from higher apps: deployment targets and monitoring rules."""
+"""What ``releases`` needs from higher apps and layers, such as deployment targets and monitoring rules."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
@@ -61,3 +61,8 @@ RetrainingCauseFinder = Callable[[Collection[int]], Mapping[int, tuple[str, str]
 
 RETRAINING_CAUSES: Final = Hook[RetrainingCauseFinder]("retraining causes")
 """Returns artifact version ID → the message and URL of the finding that led to its training."""
+
+ReviewFinder = Callable[[Collection[int]], Mapping[int, object]]
+
+VALID_CARD_REVIEWS: Final = Hook[ReviewFinder]("valid card reviews")
+"""Returns artifact version ID → the review that counts for its card."""

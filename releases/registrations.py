@@ -6,6 +6,7 @@ from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
 from models_registry.inventory.hooks import VALIDATOR_RULES, ValidatorRules
 from models_registry.sync.hooks import MODEL_CARDS, CardPreparer
 from releases.contents.deployed_versions import DEPLOYED_VERSIONS, DeployedVersionsProvider
+from releases.hooks import VALID_CARD_REVIEWS, ReviewFinder
 
 
 @RULE_SOURCE.register
@@ -27,6 +28,13 @@ def _load_model_cards() -> CardPreparer:
     from releases.actions.prepare_cards import prepare_model_cards
 
     return prepare_model_cards
+
+
+@VALID_CARD_REVIEWS.register
+def _load_valid_card_reviews() -> ReviewFinder:
+    from releases.model_review.cards.valid_reviews import find_valid_reviews
+
+    return find_valid_reviews
 
 
 @VALIDATOR_RULES.register

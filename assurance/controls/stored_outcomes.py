@@ -23,6 +23,7 @@ from assurance.rules.environment_filter import (
 from catalog.models import Project
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.records.corrections import update_records
+from releases.records.model_reviews import BACKFILL_SQL
 
 STORED_CHECKS: Final = tuple(
     check for check in get_all_checks().values() if check.is_about_changes and "models" not in check.needs
@@ -56,7 +57,8 @@ FROM (
 ) results JOIN releases_changerequest cr USING (number) LEFT JOIN changes c USING (number)
     JOIN catalog_environment en ON en.id = cr.environment_id
 """.replace(IS_AUDITED_SQL, "true")  # noqa: S608 -- constants
-VERSION: Final = get_version(DERIVATION_SQL)
+VERSION: Final = get_version(DERIVATION_SQL + BACKFILL_SQL)
+"""With the backfill, so that the sweep visits every request whose rows an earlier release stored."""
 
 # Changes with the same outcomes are counted as a group. Those that reach into the time of the group's
 # latest ones are listed too. A change that is only partly in the period has to be evaluated again.

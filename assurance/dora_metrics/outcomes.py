@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from assurance.change_facts.models import DeploymentFacts
 from assurance.dora_metrics.facts import build_facts_sql
-from assurance.dora_metrics.scope import IN_SCOPE_SQL, ReportScope
+from assurance.dora_metrics.scope import ReportScope, build_scope_sql
 from common.db.raw_sql import fetch_with_custom_plan
 
 MAX_FIX_CANDIDATES: Final = 20
@@ -44,7 +44,8 @@ FROM {_FACTS_SQL} d
             GROUP BY v.artifact_id HAVING count(DISTINCT i.release_id) = 2
         ) OR candidate.release_id = cr.release_id DESC, candidate.id DESC LIMIT 1
     ) cause
-WHERE d.succeeded AND d.finished_at >= %(start)s AND d.kind <> 'promotion' AND {IN_SCOPE_SQL}
+WHERE d.succeeded AND d.finished_at >= %(start)s AND d.kind <> 'promotion'
+    AND en.project_id = ANY(%(projects)s::bigint[])
     AND (cr.kind = 'emergency' OR cause.state <> 'succeeded')
 ORDER BY cause.id, cr.kind = 'rollback' DESC, d.id DESC
 """  # noqa: S608 -- interpolates only constants
@@ -64,7 +65,8 @@ SELECT cr.id, cr.finished_at, cr.environment_id, cr.number, en.project_id, cr.re
 FROM {_FACTS_SQL} cr JOIN catalog_environment en ON en.id = cr.environment_id
     LEFT JOIN fixes fix ON fix.deployment = cr.id AND NOT cr.is_rolled_back
     LEFT JOIN manual_fixes manual ON manual.deployment_id = cr.id
-WHERE cr.finished_at >= %(start)s AND cr.finished_at < %(end)s AND NOT cr.is_import AND {IN_SCOPE_SQL}
+WHERE cr.finished_at >= %(start)s AND cr.finished_at < %(end)s AND NOT cr.is_import
+    AND {build_scope_sql("cr.number", "cr.finished_at")}
 """  # noqa: S608 -- interpolates only constants
 """One row per deployment that finished in the period, including rollbacks."""
 

@@ -9,16 +9,18 @@ from typing import Any, Final
 
 from assurance.change_facts.staleness import find_stale_changes
 from assurance.dora_metrics import facts
+from assurance.rules.environment_filter import build_request_had_tier_sql
 
 MAX_DAILY_BUCKETS: Final = 45
 MAX_WEEKLY_BUCKETS: Final = 60
 EARLIEST_START: Final = datetime(1, 1, 3, tzinfo=UTC)
 """The earliest time that every time zone can represent."""
 
-IN_SCOPE_SQL: Final = (
-    "en.project_id = ANY(%(projects)s::bigint[]) AND (%(tier)s::text IS NULL OR en.tier = %(tier)s)"
-)
-"""SQL condition on ``catalog_environment en``."""
+
+def build_scope_sql(number: str, at: str) -> str:
+    """Return the condition that a request to the environment ``en`` is in the projects and the tier."""
+    had_tier = build_request_had_tier_sql("%(tier)s", number, at)
+    return f"en.project_id = ANY(%(projects)s::bigint[]) AND (%(tier)s::text IS NULL OR {had_tier})"
 
 
 @dataclass(frozen=True)

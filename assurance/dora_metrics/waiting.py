@@ -6,7 +6,7 @@ from typing import Final
 
 from assurance.change_facts.models import ApprovalFacts
 from assurance.dora_metrics.facts import build_facts_sql
-from assurance.dora_metrics.scope import IN_SCOPE_SQL, ReportScope
+from assurance.dora_metrics.scope import ReportScope, build_scope_sql
 from common.db.raw_sql import fetch_rows, fetch_with_custom_plan
 from releases.audit_events import ReleaseEvent
 from releases.states import ChangeRequestState as State
@@ -34,7 +34,8 @@ _APPROVAL_WAITS_SQL: Final = f"""
 WITH waits AS MATERIALIZED (
     SELECT cr.roles, cr.seconds
     FROM {build_facts_sql(ApprovalFacts)} cr JOIN catalog_environment en ON en.id = cr.environment_id
-    WHERE cr.given_at >= %(start)s AND cr.given_at < %(end)s AND {IN_SCOPE_SQL}
+    WHERE cr.given_at >= %(start)s AND cr.given_at < %(end)s
+        AND {build_scope_sql("cr.number", "cr.given_at")}
 )
 SELECT coalesce(held.slug, ''), count(*),
     percentile_cont(0.5) WITHIN GROUP (ORDER BY seconds) AS median,
@@ -62,7 +63,7 @@ WITH blocks AS MATERIALIZED (
         JOIN releases_statement st
             ON st.change_request_id = cr.number AND st.digest = e.facts #>> '{{data,statement_digest}}'
     WHERE e.type = '{ReleaseEvent.BLOCKED}' AND e.recorded_at >= %(start)s AND e.recorded_at < %(end)s
-        AND {IN_SCOPE_SQL}
+        AND {build_scope_sql("cr.number", "e.recorded_at")}
 ), requests AS (
     SELECT gate.name, number, bool_or(until IS NULL AND state = '{State.BLOCKED}') AS is_blocking,
         sum(date_part('epoch', coalesce(until, clock_timestamp()) - recorded_at)) AS seconds

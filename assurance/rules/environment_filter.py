@@ -36,6 +36,13 @@ def build_had_tier_sql(tier: str, since: str, until: str) -> str:
             AND edited_at > {since} AND edited_at < {until}))"""
 
 
+def build_request_had_tier_sql(tier: str, number: str, at: str) -> str:
+    """Return the condition that a request to ``en`` is recorded with a tier, or else had it at that time."""
+    recorded = f"(SELECT tier FROM releases_changerecord WHERE change_request_id = {number})"
+    return f"""((en.tier = {tier} OR {_WAS_EDITED_SQL})
+        AND (NOT {_WAS_EDITED_SQL} OR coalesce({recorded}, {build_tier_at_sql(at)}) = {tier}))"""
+
+
 def build_in_scope_sql(tier: str) -> str:
     """Return the condition on the current or a former name of ``en``, and on a record's tier."""
     return f"({HAS_NAME_SQL} AND (%(tier)s::text IS NULL OR {_build_equals_sql(tier, '%(tier)s')}))"

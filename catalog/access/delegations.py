@@ -4,7 +4,7 @@ A delegation is evaluated at the time of an act: an approval given during an abs
 approval after the absence ends, and one given before it does not become one.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any
@@ -107,6 +107,15 @@ def _load_delegates(project_id: int) -> QuerySet[Any]:
 def load_delegations(project_id: int) -> Delegations:
     """Return all delegations of a project."""
     return Delegations(_load(_load_delegates(project_id)))
+
+
+def load_delegations_by_project(project_ids: Collection[int]) -> dict[int, Delegations]:
+    """Return all delegations of each project, in one query."""
+    delegates = Deputy.objects.filter(stands_for__project__in=project_ids)
+    rows: dict[int, list[Any]] = {pk: [] for pk in project_ids}
+    for row in _with_periods(delegates).annotate(project_id=F("stands_for__project")):
+        rows[row.project_id].append(row)
+    return {pk: Delegations(_load(own)) for pk, own in rows.items()}
 
 
 def load_open_delegations() -> Delegations:

@@ -8,7 +8,6 @@ from typing import Any, Final
 
 from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import F, OuterRef, Q, QuerySet, Subquery
-from django.db.models.expressions import RawSQL
 from django.db.models.functions import JSONArray
 from django.utils import timezone
 
@@ -19,8 +18,8 @@ from deployments.live_state.verification import DigestVerificationStatus
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding
 from releases.models import Condition, ReleaseItem, Validation
-from releases.models.review_sql import ValidationState, build_validation_state_sql
-from releases.models.validation import ValidationOutcome, get_end_of_day
+from releases.models.validation import ValidationOutcome, ValidationState, get_end_of_day
+from releases.validation.status import load_validation_results
 
 EXPIRY_WARNING: Final = timedelta(days=30)
 _HIGH_TIERS: Final = frozenset({RiskTier.HIGH, RiskTier.CRITICAL})
@@ -117,17 +116,17 @@ class ModelSummary:
 
 
 def with_validation_states(summaries: Sequence[ModelSummary]) -> list[ModelSummary]:
-    """Add what a gate would find for the validated and deployed versions. Runs at most one query."""
+    """Add what a gate would find for the validated and deployed versions, in constant queries."""
     ids = {pk for summary in summaries if (pk := summary.validated_version_id)}
     ids |= {row.version.version_id for summary in summaries for row in summary.deployments}
-    sql = build_validation_state_sql("catalog_artifactversion.id", "%s::timestamptz")
-    state = RawSQL(sql, [timezone.now()] * sql.count("%s"))  # noqa: S611 -- composed of constants
-    states = dict(ArtifactVersion.objects.filter(pk__in=ids).values_list("pk", state))
+    versions = ArtifactVersion.objects.filter(pk__in=ids).select_related("artifact")
+    results, now = load_validation_results(list(versions)), timezone.now()
+    states = {pk: result.get_state(now) for pk, result in results.items()}
     return [replace(summary, states=states) for summary in summaries]
 
 
 def load_summaries(ids: list[int]) -> list[ModelSummary]:
-    """Return the summaries of these records in the same order. Runs up to three queries."""
+    """Return the summaries of these records in the same order, in a constant number of queries."""
     records = sorted(_load_records(ids), key=lambda row: ids.index(row.pk))
     deployments = load_deployments(records)
     summaries = [

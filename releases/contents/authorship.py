@@ -119,6 +119,15 @@ def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
     )
 
 
+def match_credits(credited: Sequence[AuthorCredit]) -> list[tuple[int, AuthorCredit]]:
+    """Return the ID of each user whom ``match_authors`` counts, with the credit."""
+    users = find_accounts({key for credit in credited for key in get_identity_keys(credit.author)})
+    accounts = {key: user.pk for key, user in users.items()}
+    matches = [(_find_user_id(credit, accounts), credit) for credit in credited]
+    claimants = _match_claimants([credit for pk, credit in matches if pk is None])
+    return [*((pk, credit) for pk, credit in matches if pk), *claimants]
+
+
 def _match_claimants(unmatched: Sequence[AuthorCredit]) -> Iterator[tuple[int, AuthorCredit]]:
     keys = [
         (key, row)

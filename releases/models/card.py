@@ -11,9 +11,9 @@ from django.utils import timezone
 
 from catalog.models import DIGEST, ArtifactVersion, Project, RiskTier, UserKind
 from common.canonical import canonical_bytes
+from releases.hooks import VALID_CARD_REVIEWS
 from releases.models.environment_state import StateItem
 from releases.models.evidence import Evidence
-from releases.models.review_sql import build_reviewed_sql
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -40,12 +40,6 @@ class CardSource(models.TextChoices):
 def is_deployed_expression(version: str) -> Exists:
     """Return the condition that the version at this lookup path is deployed in any environment."""
     return Exists(StateItem.objects.deployed().filter(version=OuterRef(version)))
-
-
-def is_reviewed_expression(version: str) -> models.Func:
-    """Return the condition that the version at this lookup path has a validly reviewed card."""
-    template = build_reviewed_sql("%(expressions)s")
-    return models.Func(version, template=template, output_field=models.BooleanField())
 
 
 class ModelCardQuerySet(models.QuerySet["ModelCard"]):
@@ -114,18 +108,21 @@ class ModelCard(models.Model):
         return f"card of {self.artifact_version}"
 
     @property
+    def is_confirmed(self) -> bool:
+        """Whether the last review confirmed the current revision. It may no longer count."""
+        return self.reviewed_revision == self.revision and not self.is_sent_back
+
+    @property
     def is_reviewed(self) -> bool:
         """Whether an independent user has confirmed the current revision.
 
-        Runs a query, unless ``is_reviewed_expression`` was loaded as ``has_valid_review``.
+        Runs queries, unless ``prefetch_reviews`` has loaded the card.
         """
-        if self.reviewed_revision != self.revision or self.is_sent_back:
+        if not self.is_confirmed:
             return False
         if "has_valid_review" in vars(self):
             return bool(vars(self)["has_valid_review"])
-        return ModelCard.objects.filter(
-            is_reviewed_expression("artifact_version"), pk=self.pk
-        ).exists()
+        return bool(VALID_CARD_REVIEWS.load()([self.artifact_version_id]))
 
     @property
     def is_review_carried_over(self) -> bool:

@@ -26,7 +26,7 @@ class Assessment(models.Model):
 class ChangeRecord(Assessment):
     """The last evaluation of a request that has started or closed.
 
-    Only erasure updates it, and the serious risks that arrive while it waits for a manual deployment.
+    Only erasure and backfills update it, and serious risks that arrive before a manual deployment.
     """
 
     change_request = models.OneToOneField(
@@ -49,6 +49,8 @@ class ChangeRecord(Assessment):
     """The artifact versions that the change added or included, in ascending order."""
     author_counts = ArrayField(models.IntegerField())
     """How many authors each of them listed. A version's list only grows."""
+    model_reviews = models.JSONField(null=True)
+    """See ``releases.records.model_reviews``. 0.6.0 and earlier left it null."""
 
     class Meta:
         indexes = [GinIndex(fields=["version_ids"], name="records_of_version")]

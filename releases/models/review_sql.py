@@ -1,25 +1,13 @@
-"""SQL for whether a model version was validated, and its card reviewed, at some time.
+"""Backfill the validations and card reviews of deployments that 0.6.0 or earlier started.
 
-Independence uses today's identities, so linking a trainer's name later ends their review. The arguments
-are SQL expressions. ``releases.validation.status`` applies the same rule to a whole release, and
-``tests/assurance/model_records/test_rules.py`` compares the two.
+Those releases recorded neither, so this SQL derives them from their dates and today's identities. It repeats
+their rule, and must not follow changes to ``releases.model_review.independence``.
 """
 
-from enum import StrEnum
 from typing import Final
 
 from catalog.models import ConfigChangeState
-
-
-class ValidationState(StrEnum):
-    """The state of the validation that decides for a version. The values are those of the status badge."""
-
-    REJECTED = "rejected"
-    EXPIRED = "validation_expired"
-    NOT_INDEPENDENT = "not_independent"
-    MISSING = "not_validated"
-    CURRENT = "validated"
-
+from releases.models.validation import ValidationState
 
 _SAME_CONTENT: Final = """catalog_artifactversion subject
     JOIN catalog_artifact subject_artifact ON subject_artifact.id = subject.artifact_id
@@ -28,7 +16,14 @@ _SAME_CONTENT: Final = """catalog_artifactversion subject
         ON same_artifact.id = same.artifact_id AND same_artifact.project_id = subject_artifact.project_id"""
 
 
-def build_authors_sql(version_id: str) -> str:
+def build_legacy_review_sql(version_id: str, at: str) -> str:
+    """Return the version's ``ModelReview`` at that time. The arguments are SQL expressions."""
+    return f"""jsonb_build_object('validation', {_build_validation_state_sql(version_id, at)},
+        'is_card_reviewed', {_build_reviewed_sql(version_id, at)},
+        'validators', '[]'::jsonb, 'card_reviewers', '[]'::jsonb)"""
+
+
+def _build_authors_sql(version_id: str) -> str:
     """Return a query for the IDs of the users who trained or registered the version's content."""
     return f"""
 SELECT contributor.id FROM {_SAME_CONTENT}
@@ -77,9 +72,9 @@ def _build_involved_sql(user_id: str, at: str, project_id: str, people: str) -> 
     ) SELECT id FROM acting) && ({people})"""
 
 
-def build_reviewed_sql(version_id: str, at: str = "'infinity'") -> str:
+def _build_reviewed_sql(version_id: str, at: str) -> str:
     """Return the condition that an independent user confirmed the card, with no later objection."""
-    authors = f"ARRAY({build_authors_sql('card.artifact_version_id')}) || revision.saved_by_id"
+    authors = f"ARRAY({_build_authors_sql('card.artifact_version_id')}) || revision.saved_by_id"
     involved = _build_involved_sql(
         "review.reviewed_by_id", "review.reviewed_at", "card.project_id", authors
     )
@@ -107,7 +102,7 @@ OFFSET 0)"""
 def _build_origin_stands_sql(at: str) -> str:
     """A carried-over review ends with its origin, and with an objection to a version in between."""
     versions = "ANY(ARRAY[source.artifact_version_id, card.artifact_version_id])"
-    authors = f"ARRAY({build_authors_sql(versions)})"
+    authors = f"ARRAY({_build_authors_sql(versions)})"
     involved = _build_involved_sql(
         "origin.reviewed_by_id", "origin.reviewed_at", "card.project_id", authors
     )
@@ -134,9 +129,14 @@ def _build_rejected_since_sql(at: str) -> str:
     OFFSET 0)"""
 
 
-def build_validation_state_sql(version_id: str, at: str, owner_id: str = "record.owner_id") -> str:
-    """Return the version's ``ValidationState``. ``owner_id`` can read the inventory record as ``record``."""
-    people = f"ARRAY({build_authors_sql(version_id)}) || record.merged_owner_ids || {owner_id}"
+def _build_validation_state_sql(version_id: str, at: str) -> str:
+    """Return the version's ``ValidationState``."""
+    owner_id = f"""(SELECT id FROM catalog_user WHERE pseudonym = (
+        SELECT e.facts #>> '{{data,owner}}' FROM audit_event e
+        WHERE e.stream = 'inventory-model/' || record.id AND e.facts -> 'data' ? 'owner'
+            AND e.recorded_at <= {at}
+        ORDER BY e.stream_seq DESC LIMIT 1))"""
+    people = f"ARRAY({_build_authors_sql(version_id)}) || record.merged_owner_ids || {owner_id}"
     involved = _build_involved_sql(
         "own.validated_by_id", "own.validated_at", "record.project_id", people
     )

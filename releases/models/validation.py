@@ -1,6 +1,7 @@
 """Validations of inventory models, their documents, and the conditions of validations and approvals."""
 
 from datetime import UTC, date, datetime, time, timedelta
+from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
 from django.conf import settings
@@ -49,6 +50,16 @@ class ValidationOutcome(models.TextChoices):
     REJECTED = "rejected", "Rejected"
 
 
+class ValidationState(StrEnum):
+    """The state of the validation that decides for a version. The values are those of the status badge."""
+
+    REJECTED = "rejected"
+    EXPIRED = "validation_expired"
+    NOT_INDEPENDENT = "not_independent"
+    MISSING = "not_validated"
+    CURRENT = "validated"
+
+
 class Validation(models.Model):
     """A validator's conclusion about a model. It is never edited; a later one replaces it."""
 
@@ -83,6 +94,9 @@ class Validation(models.Model):
 
     def is_expired_at(self, at: datetime) -> bool:
         return self.expires_on is not None and get_end_of_day(self.expires_on) <= at
+
+    def covers(self, version: ArtifactVersion) -> bool:
+        return self.artifact_version is None or self.artifact_version.digest == version.digest
 
     def describe_lapse(self, at: datetime) -> str:
         """Complete the phrase "The validation …" if it is not valid at that time; else return ""."""

@@ -13,7 +13,7 @@ from django.db.models.functions import Coalesce
 
 from catalog.access.delegations import load_delegations
 from catalog.artifacts.commits import get_commit_people
-from catalog.models import Deputy, Environment, Tier
+from catalog.models import ArtifactKind, Deputy, Environment, Tier
 from common.db.compiled_query import compiled_values
 from releases.contents.stored_summary import StoredSummary, get_summary
 from releases.models import (
@@ -24,6 +24,7 @@ from releases.models import (
     CommitLookup,
     Contributor,
     GateResult,
+    ReleaseItem,
 )
 from releases.reasons import Effect
 from releases.reasons.stored import get_reasons, serialize_recorded_risk
@@ -39,6 +40,7 @@ from releases.records.authorship import Authorship, Decision
 from releases.records.commit_details import capture_commits
 from releases.records.independence import build_assessment
 from releases.records.legacy import complete_legacy_evaluations
+from releases.records.model_reviews import capture_model_reviews
 from releases.states import GateVerdict
 
 
@@ -51,6 +53,7 @@ class _Surroundings(NamedTuple):
     is_review_waived: bool
     excluded: list[int]
     cross_reviewers: list[int]
+    model_versions: list[int]
 
 
 def write_record(request: ChangeRequest) -> None:
@@ -150,6 +153,8 @@ def _build(
             author_counts=summary.author_counts,
             **build_assessment(authorship),
         )
+        if not record.is_reconstructed:
+            record.model_reviews = capture_model_reviews(request.project_id, other.model_versions)
         records.append(record)
         lookups += list_lookups(record, authorship, versions)
     return records, lookups
@@ -211,6 +216,9 @@ def _load_surroundings(numbers: list[int]) -> QuerySet[Any, Any]:
         outcome=GateVerdict.WAIVED,
     )
     contributors = Contributor.objects.filter(change_request=OuterRef("pk")).values("person")
+    models = ReleaseItem.objects.filter(
+        release=OuterRef("release"), artifact_version__artifact__kind=ArtifactKind.MODEL
+    )
     requests = ChangeRequest.objects.filter(pk__in=numbers).annotate(
         stated=F("statement__document"),
         at=Coalesce("deployments__started_at", "state_since"),
@@ -231,4 +239,5 @@ def _load_surroundings(numbers: list[int]) -> QuerySet[Any, Any]:
         Exists(waived),
         ArraySubquery(contributors.filter(may_approve=False)),
         ArraySubquery(contributors.filter(may_approve=True)),
+        ArraySubquery(models.values("artifact_version")),
     )

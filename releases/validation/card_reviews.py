@@ -12,7 +12,7 @@ from releases.approvals.duties.involvement import ChangeInvolvement, get_model_i
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.evidence.recording import find_requests_with_version
-from releases.model_review.cards.card_state import find_objections
+from releases.model_review.cards.valid_reviews import find_objections
 from releases.models import CardReview, CardRevision, ModelCard, ValidationOutcome
 from releases.validation.status import load_validation_statuses
 

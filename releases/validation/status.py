@@ -8,18 +8,37 @@ from typing import Final
 
 from django.db.models import Count
 
-from catalog.access.delegations import load_delegations
-from catalog.artifacts.identity import find_fact_sources
+from catalog.access.involvement import Involvement
+from catalog.artifacts.identity import SameContent, find_fact_sources
 from catalog.models import ArtifactVersion
 from common.canonical import Json, canonical_digest
 from models_registry.models import Finding
-from releases.approvals.duties.involvement import ChangeInvolvement, find_model_authors
 from releases.gates.gate import GateValidation
+from releases.model_review.independence import load_model_involvements
 from releases.models import Condition, Validation
-from releases.models.validation import ValidationOutcome, get_end_of_day
+from releases.models.validation import ValidationOutcome, ValidationState, get_end_of_day
 from releases.validation.findings import VALIDATOR_FINDING
 
 _REMEDY: Final = "Record an independent validation in the model inventory."
+
+
+@dataclass(frozen=True)
+class ValidationResult:
+    """The validation that decides for one version, and the version's authors."""
+
+    validation: Validation | None
+    authors: Involvement
+
+    def get_state(self, at: datetime) -> ValidationState:
+        if self.validation is None:
+            return ValidationState.MISSING
+        if self.validation.outcome == ValidationOutcome.REJECTED:
+            return ValidationState.REJECTED
+        if self.validation.is_expired_at(at):
+            return ValidationState.EXPIRED
+        if not _is_independent(self.validation, self.authors):
+            return ValidationState.NOT_INDEPENDENT
+        return ValidationState.CURRENT
 
 
 @dataclass(frozen=True)
@@ -84,18 +103,17 @@ def find_covering_validation(
     newest_first: Iterable[Validation], version: ArtifactVersion
 ) -> Validation | None:
     """Return the latest of one model's validations that covers the version's content."""
-    covering = (
-        validation
-        for validation in newest_first
-        if validation.artifact_version is None
-        or validation.artifact_version.digest == version.digest
-    )
-    return next(covering, None)
+    return next((row for row in newest_first if row.covers(version)), None)
 
 
-def load_validation_statuses(versions: Sequence[ArtifactVersion]) -> Mapping[int, ValidationStatus]:
-    """Return the status of each version of one project by ID, in a constant number of queries."""
-    sources = find_fact_sources(versions)
+def load_validation_results(versions: Sequence[ArtifactVersion]) -> dict[int, ValidationResult]:
+    """Return the result for each version by ID. They may belong to any projects; constant queries."""
+    return _load_results(versions, find_fact_sources(versions)) if versions else {}
+
+
+def _load_results(
+    versions: Sequence[ArtifactVersion], sources: SameContent
+) -> dict[int, ValidationResult]:
     artifacts = {version.artifact_id for version in chain(versions, *sources.values())}
     validations = list(
         Validation.objects.filter(inventory_model__artifact__in=artifacts)
@@ -103,6 +121,22 @@ def load_validation_statuses(versions: Sequence[ArtifactVersion]) -> Mapping[int
         .annotate(document_count=Count("documents"))
         .order_by("-id")
     )
+    validated = {row.inventory_model.artifact_id for row in validations}
+    authors = load_model_involvements([row for row in versions if row.artifact_id in validated])
+    return {
+        version.pk: ValidationResult(
+            _find_deciding_validation(validations, version, sources[version.pk]),
+            authors.get(version.pk, Involvement()),
+        )
+        for version in versions
+    }
+
+
+def load_validation_statuses(versions: Sequence[ArtifactVersion]) -> Mapping[int, ValidationStatus]:
+    """Return the status of each version of one release by ID, in a constant number of queries."""
+    sources = find_fact_sources(versions)
+    artifacts = {version.artifact_id for version in chain(versions, *sources.values())}
+    results = _load_results(versions, sources)
     due_dates = list(
         Condition.objects.open()
         .filter(inventory_model__artifact__in=artifacts)
@@ -113,21 +147,15 @@ def load_validation_statuses(versions: Sequence[ArtifactVersion]) -> Mapping[int
         .filter(kind=VALIDATOR_FINDING, inventory_model__artifact__in=artifacts)
         .values_list("inventory_model__artifact", flat=True)
     )
-    validated = {row.inventory_model.artifact_id for row in validations}
-    authors = ChangeInvolvement()
-    if validations:
-        authors = ChangeInvolvement(
-            find_model_authors([row for row in versions if row.artifact_id in validated]),
-            load_delegations(validations[0].inventory_model.project_id),
-        )
     statuses = {}
     for version in versions:
         names = {row.artifact_id for row in (version, *sources[version.pk])}
-        validation = _find_deciding_validation(validations, version, sources[version.pk])
+        validation = results[version.pk].validation
         statuses[version.pk] = ValidationStatus(
             validation,
             documents=getattr(validation, "document_count", 0),
-            is_independent=validation is not None and _is_independent(validation, authors),
+            is_independent=validation is not None
+            and all(_is_independent(validation, row.authors) for row in results.values()),
             due_times=[get_end_of_day(day) for key, day in due_dates if key in names],
             open_findings=sum(key in names for key in findings),
         )
@@ -159,6 +187,6 @@ def _find_deciding_validation(
     return own if is_overruled else rejection
 
 
-def _is_independent(validation: Validation, authors: ChangeInvolvement) -> bool:
+def _is_independent(validation: Validation, authors: Involvement) -> bool:
     involvement = authors.including(validation.inventory_model.owner_ids, "own the model")
     return not involvement.reason(validation.validated_by_id, validation.validated_at)

@@ -51,8 +51,9 @@ from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
 from releases.model_review.cards.prefill import get_initial_card_content, get_initial_ownership
 from releases.model_review.cards.review_schedule import get_review_interval_months
 from releases.model_review.cards.revisions import get_current_revision
+from releases.model_review.cards.valid_reviews import find_valid_reviews, prefetch_reviews
 from releases.models import CardReview, CardRevision, CardSource, ModelCard
-from releases.models.card import is_deployed_expression, is_reviewed_expression
+from releases.models.card import is_deployed_expression
 from releases.views.card_baseline import find_review_baseline
 
 PAGE_SIZE: Final = 25
@@ -369,9 +370,7 @@ class ModelCardsPage(Page):
         condition = Q(card__in=self._filter_cards(filters))
         if filters.get("state", "") in {"", NO_CARD_FILTER_VALUE} and filters.get("who") != "me":
             condition |= Q(pk__in=self._get_versions_without_card(filters))
-        rows = ArtifactVersion.objects.filter(condition).annotate(
-            is_reviewed=is_reviewed_expression("pk")
-        )
+        rows = ArtifactVersion.objects.filter(condition)
         rows = rows.select_related("artifact__project", "card__owner")
         pages = Paginator(rows.order_by("card__next_review_at", "pk"), PAGE_SIZE)
         try:
@@ -393,8 +392,6 @@ class ModelCardsPage(Page):
         if filters.get("state") == NO_CARD_FILTER_VALUE:
             return rows.none()
         rows = rows.overdue() if filters.get("state") == "overdue" else rows.requiring_review()
-        if filters.get("state") == "unreviewed":
-            rows = rows.exclude(is_reviewed_expression("artifact_version"))
         if filters.get("state") == "sent-back":
             rows = rows.filter(is_sent_back=True)
         if filters.get("state") == "incomplete":
@@ -403,6 +400,9 @@ class ModelCardsPage(Page):
             rows = rows.filter(owner=self.caller if owner == "me" else None)
         if slug := filters.get("project"):
             rows = rows.filter(project__slug=slug)
+        if filters.get("state") == "unreviewed":
+            reviewed = find_valid_reviews(list(rows.values_list("artifact_version", flat=True)))
+            rows = rows.exclude(artifact_version__in=list(reviewed))
         return rows
 
     def _build_rows(self, versions: list[ArtifactVersion]) -> list[dict[str, Any]]:
@@ -411,8 +411,7 @@ class ModelCardsPage(Page):
         )
         editable_project_ids = set(grants.values_list("content_object_id", flat=True))
         cards: list[ModelCard | None] = [getattr(version, "card", None) for version in versions]
-        for card in filter(None, cards):
-            vars(card)["has_valid_review"] = vars(card.artifact_version)["is_reviewed"]
+        prefetch_reviews(list(filter(None, cards)))
         return [
             {
                 "version": version,

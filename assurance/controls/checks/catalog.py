@@ -12,6 +12,7 @@ from assurance.rules.check import (
     ControlCheckGroup,
 )
 from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL, IS_PRODUCTION_SQL
+from assurance.rules.environment_history import OTHER_CAME_FIRST_SQL
 from assurance.rules.second_person import build_second_person_sql
 
 _MAX_TOKEN_DAYS: Final = 366
@@ -128,7 +129,8 @@ _PRODUCTION_SEPARATE_SQL: Final = f"""
 SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
     en.created_at AS at,
     nullif(EXISTS (SELECT FROM catalog_environment other WHERE other.project_id = en.project_id
-        AND other.tier <> 'production' AND other.position < en.position
+        AND NOT (SELECT {IS_PRODUCTION_SQL} FROM catalog_environment en WHERE en.id = other.id)
+        AND {OTHER_CAME_FIRST_SQL}
         AND other.created_at < {PERIOD_END_SQL}
         AND coalesce(other.retired_at, 'infinity') >= {PERIOD_END_SQL})
         OR EXISTS (SELECT FROM releases_changerequest cr

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from assurance.rules import change_records
 from assurance.rules.check import (
     CHANGE_COLUMNS_SQL,
     IN_PROJECTS_SQL,
@@ -14,15 +15,12 @@ from assurance.rules.environment_filter import (
     build_tier_at_sql,
 )
 from assurance.rules.model_findings import MODEL_FINDINGS_SQL
+from assurance.rules.model_reviews import build_corrected_on_sql, build_model_review_sql
 from catalog.models import UserKind
 from deployments.findings.leftovers import LEFT_BY
 from models_registry.models.finding import PRODUCTION_STAGE, FindingKind
 from releases.models.evidence import build_labels_sql
-from releases.models.review_sql import (
-    ValidationState,
-    build_reviewed_sql,
-    build_validation_state_sql,
-)
+from releases.models.validation import ValidationState
 
 
 def build_has_registry_metrics_sql(version_id: str, at: str) -> str:
@@ -45,25 +43,27 @@ FROM changes c
 WHERE a.kind = 'model' AND c.is_production
 """
 
-_OWNER_AT_DEPLOYMENT_SQL: Final = """(SELECT id FROM catalog_user WHERE pseudonym = (
-    SELECT e.facts #>> '{data,owner}' FROM audit_event e
-    WHERE e.stream = 'inventory-model/' || record.id AND e.facts -> 'data' ? 'owner' AND e.recorded_at <= m.at
-    ORDER BY e.stream_seq DESC LIMIT 1))"""
+_REVIEWS_SQL: Final = f"""
+SELECT m.*, entry ->> 'validation' AS state, entry -> 'is_card_reviewed' = 'true' AS is_card_reviewed,
+    {build_corrected_on_sql("m.number", "m.version_id", "entry -> 'validators'")} AS validation_corrected_on,
+    {build_corrected_on_sql("m.number", "m.version_id", "entry -> 'card_reviewers'")} AS card_corrected_on
+FROM models m, LATERAL {build_model_review_sql("m.number", "m.version_id", "m.at")} recorded
+"""
 
 # A policy can require validation as a gate or as an approval rule. No approval overrules a rejection.
 _MODEL_VALIDATED_SQL: Final = f"""
 SELECT m.about, m.id, m.label, m.at,
-    state = '{ValidationState.CURRENT}' OR state <> '{ValidationState.REJECTED}'
-        AND m.number IN (SELECT number FROM standing WHERE 'validator' = ANY(roles)) AS holds,
+    state = '{ValidationState.CURRENT}' AND validation_corrected_on IS NULL
+        OR state <> '{ValidationState.REJECTED}'
+            AND m.number IN (SELECT number FROM standing WHERE 'validator' = ANY(roles)) AS holds,
     CASE state
         WHEN '{ValidationState.REJECTED}' THEN 'A validator had rejected ' || m.model || '.'
         WHEN '{ValidationState.EXPIRED}' THEN 'The validation of ' || m.model || ' had expired.'
-        WHEN '{ValidationState.NOT_INDEPENDENT}'
-            THEN 'The validator of ' || m.model || ' was not independent.'
-        ELSE 'No validator approved ' || m.model || '.'
+        WHEN '{ValidationState.MISSING}' THEN 'No validator approved ' || m.model || '.'
+        ELSE concat('Corrected on ' || validation_corrected_on || ': ',
+            'The validator of ', m.model, ' was not independent.')
     END AS why, 1::bigint AS cases
-FROM models m,
-    LATERAL {build_validation_state_sql("m.version_id", "m.at", _OWNER_AT_DEPLOYMENT_SQL)} s (state)
+FROM model_reviews m
 """
 
 _MODEL_METRICS_SQL: Final = f"""
@@ -93,10 +93,14 @@ FROM models m LEFT JOIN LATERAL (
     ORDER BY f.id DESC LIMIT 1) f ON true
 """
 
-_MODEL_CARD_SQL: Final = f"""
-SELECT m.about, m.id, m.label, m.at, {build_reviewed_sql("m.version_id", "m.at")} AS holds,
-    m.model || ' was deployed without a reviewed model card.' AS why, 1::bigint AS cases
-FROM models m
+_MODEL_CARD_SQL: Final = """
+SELECT m.about, m.id, m.label, m.at, is_card_reviewed AND card_corrected_on IS NULL AS holds,
+    coalesce(
+        'Corrected on ' || card_corrected_on || ': The card reviewer of ' || m.model
+            || ' was not independent.',
+        m.model || ' was deployed without a reviewed model card.') AS why,
+    1::bigint AS cases
+FROM model_reviews m
 """
 
 # A purpose has no history, so this reads the records as they are now.
@@ -162,15 +166,15 @@ FROM models m
 _TABLES: Final = ("deployments_deployment", "releases_changerequest")
 
 SOURCE: Final = ControlCheckGroup(
-    shared={"models": _MODELS_SQL},
+    shared={"models": _MODELS_SQL, "model_reviews": _REVIEWS_SQL},
     checks=(
         ControlCheck(
             name="models-validated",
             title="A validator approved every model before production",
             cases="models deployed to production",
-            source=(*_TABLES, "releases_validation", "releases_approval"),
+            source=(*change_records.TABLES, "releases_validation", "releases_approval"),
             sql=_MODEL_VALIDATED_SQL,
-            needs=("carried", "changes", "standing", "models"),
+            needs=("carried", "changes", "standing", "models", "model_reviews"),
         ),
         ControlCheck(
             name="models-measured",
@@ -205,9 +209,9 @@ SOURCE: Final = ControlCheckGroup(
             name="models-described",
             title="Every production model had a complete, independently reviewed model card",
             cases="models deployed to production",
-            source=(*_TABLES, "releases_modelcard", "releases_cardrevision", "releases_cardreview"),
+            source=(*change_records.TABLES, "releases_cardrevision", "releases_cardreview"),
             sql=_MODEL_CARD_SQL,
-            needs=("carried", "changes", "models"),
+            needs=("carried", "changes", "models", "model_reviews"),
         ),
         ControlCheck(
             name="models-inventoried",

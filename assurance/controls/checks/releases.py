@@ -20,6 +20,7 @@ from assurance.rules.environment_filter import (
     build_in_environment_sql,
     build_in_scope_sql,
 )
+from assurance.rules.environment_history import WAS_REPORT_ONLY_SQL
 from assurance.rules.second_person import build_second_person_sql
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import list_former_documents
@@ -123,10 +124,11 @@ WHERE old_tier = 'production' AND {IN_PERIOD_SQL.format("edited_at")} AND {IN_PR
 _HAS_POLICY_SQL: Final = f"""
 SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
     en.created_at AS at,
-    CASE WHEN NOT en.report_only THEN EXISTS (SELECT FROM releases_policyactivation a
+    CASE WHEN NOT {WAS_REPORT_ONLY_SQL} THEN EXISTS (SELECT FROM releases_policyactivation a
         WHERE a.environment_id = en.id AND a.activated_at < {PERIOD_END_SQL}
             AND coalesce(a.ended_at, 'infinity') >= {PERIOD_END_SQL}) END AS holds,
-    CASE WHEN en.report_only THEN 'The environment is in report-only mode, so no policy is enforced.'
+    CASE WHEN {WAS_REPORT_ONLY_SQL}
+        THEN 'The environment is in report-only mode, so no policy is enforced.'
         ELSE 'The environment has no active policy, so nothing can be deployed to it.' END AS why,
     1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id

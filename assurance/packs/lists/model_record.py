@@ -7,12 +7,8 @@ have none, and are left out.
 from typing import Final
 
 from assurance.packs.lists.releases import DISPLAY_NAME_SQL
+from assurance.rules.model_reviews import build_corrected_on_sql, build_model_review_sql
 from deployments.findings.kinds import gate_regression
-from releases.models.review_sql import (
-    build_authors_sql,
-    build_reviewed_sql,
-    build_validation_state_sql,
-)
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 
 RECORD_IDS_SQL: Final = """SELECT id FROM model_inventory_inventorymodel
@@ -30,9 +26,7 @@ _CHANGES: Final = f"""{_VERSIONS} JOIN releases_releaseitem i ON i.artifact_vers
     JOIN catalog_environment en ON en.id = cr.environment_id"""
 _REVISIONS: Final = f"""{_VERSIONS} JOIN releases_modelcard c ON c.artifact_version_id = v.id
     JOIN releases_cardrevision r ON r.card_id = c.id"""
-_AUTHORS: Final = (
-    f"SELECT id FROM catalog_user WHERE kind = 'person' AND id IN ({build_authors_sql('v.id')})"
-)
+_AUTHORS: Final = "SELECT id FROM catalog_user WHERE kind = 'person' AND id = ANY(reviewed.authors)"
 _VOUCHERS: Final = """SELECT voucher.vouched_by_id FROM models_registry_voucher voucher
     JOIN models_registry_modelversion vouched ON vouched.id = voucher.version_id
     JOIN catalog_artifactversion same ON same.id = vouched.artifact_version_id
@@ -53,6 +47,7 @@ _FINDINGS: Final = f"""(SELECT * FROM models_registry_finding
             ELSE facts ->> 'artifact' END)
             = (SELECT project_id, name::text FROM catalog_artifact WHERE id = {ARTIFACT_ID_SQL})) f"""
 
+VERSION_IDS_SQL: Final = f"SELECT v.id FROM {_VERSIONS}"
 MODEL_STREAMS_SQL: Final = f"""
 SELECT 'inventory-model/' || id FROM ({RECORD_IDS_SQL}) records
 UNION ALL SELECT 'model/' || id FROM models_registry_registeredmodel WHERE artifact_id = {ARTIFACT_ID_SQL}
@@ -95,9 +90,10 @@ SELECT v.version, v.digest, mv.digest_basis, coalesce(mv.registered_at, v.regist
     ARRAY{_select_users(_AUTHORS)} AS trained_or_registered_by,
     CASE WHEN mv.trained_by <> '' THEN 'client-reported' END AS trainer_name,
     ARRAY{_select_users(_VOUCHERS)} AS vouched_for_by,
-    {build_validation_state_sql("v.id", "%(at)s::timestamptz")} AS validation,
-    {build_reviewed_sql("v.id")} AS card_reviewed, mv.gone_at AS deleted_at
-FROM {_VERSIONS} ORDER BY v.id DESC""",
+    reviewed.validation, reviewed.card_reviewed, mv.gone_at AS deleted_at
+FROM {_VERSIONS} LEFT JOIN jsonb_to_recordset(%(reviews)s::jsonb)
+    reviewed (id bigint, authors bigint[], validation text, card_reviewed boolean) ON reviewed.id = v.id
+ORDER BY v.id DESC""",
     "validations": f"""
 SELECT n.id AS validation, n.outcome, coalesce('version ' || v.version, 'all versions') AS covers,
     {_select_users("n.validated_by_id")} AS validated_by, n.validated_at, n.expires_on, n.summary,
@@ -130,8 +126,14 @@ SELECT {_CHANGE}, {_select_users("a.person_id")} AS approver, a.roles, a.given_a
     a.decision || CASE WHEN a.voided_at IS NULL THEN '' ELSE ' (invalidated)' END AS decision
 FROM {_CHANGES} JOIN releases_approval a ON a.change_request_id = cr.number ORDER BY a.id DESC""",
     "deployments": f"""
-SELECT {_CHANGE}, v.version, en.name AS environment, {_STATE.format("d.state")}, d.started_at, d.finished_at
-FROM {_CHANGES} JOIN deployments_deployment d ON d.change_request_id = cr.number ORDER BY d.id DESC""",
+SELECT {_CHANGE}, v.version, en.name AS environment, {_STATE.format("d.state")}, d.started_at, d.finished_at,
+    entry -> 'validation' AS validation, entry -> 'is_card_reviewed' AS card_reviewed,
+    {build_corrected_on_sql("cr.number", "v.id", "entry -> 'validators'")} AS validation_corrected_on,
+    {build_corrected_on_sql("cr.number", "v.id", "entry -> 'card_reviewers'")} AS card_review_corrected_on
+FROM {_CHANGES} JOIN deployments_deployment d ON d.change_request_id = cr.number
+    LEFT JOIN LATERAL {build_model_review_sql("cr.number", "v.id", "d.started_at")} recorded
+        ON d.started_at IS NOT NULL
+ORDER BY d.id DESC""",
     "monitoring_rules": f"""
 SELECT r.name, en.name AS environment, r.metric, r.minimum, r.maximum, r.max_silence_hours, r.reaction,
     CASE WHEN r.removed_at IS NULL THEN r.status ELSE 'removed' END AS status, r.created_at, r.removed_at

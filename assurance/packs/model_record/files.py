@@ -9,11 +9,16 @@ from typing import Any, Final
 
 import orjson
 
-from assurance.packs.lists.model_record import ARTIFACT_ID_SQL, MODEL_QUERIES
+from assurance.packs.lists.model_record import ARTIFACT_ID_SQL, MODEL_QUERIES, VERSION_IDS_SQL
 from assurance.packs.snapshot import DatabaseSnapshot
 from assurance.packs.zip_file import PackZipArchive
+from catalog.artifacts.identity import prefetch_same_content
+from catalog.models import ArtifactVersion
 from releases.errors import EvidenceLost
 from releases.evidence.storage import open_evidence_file
+from releases.model_review.cards.valid_reviews import find_valid_reviews
+from releases.model_review.independence import load_model_involvements
+from releases.validation.status import load_validation_results
 
 MAX_ROWS: Final = 100
 """Rows per table in the PDF."""
@@ -62,6 +67,7 @@ def add_model_record(
 ) -> ModelRecord:
     """Stream the ``model/`` folder into the archive."""
     record = ModelRecord([row[0] for row in snapshot.all(_DETAILED_VERSIONS_SQL, parameters)])
+    parameters = {**parameters, "reviews": _serialize_reviews(snapshot, parameters)}
     for name, query in MODEL_QUERIES.items():
         sql = f"SELECT to_json(line)::text FROM ({query}) line"  # noqa: S608 -- constants
         with archive.open_member(f"model/{name}.jsonl") as out:
@@ -72,6 +78,24 @@ def add_model_record(
         if sha256 not in record.report_paths:
             record.report_paths[sha256] = _add_report(archive, file_name, sha256)
     return record
+
+
+def _serialize_reviews(snapshot: DatabaseSnapshot, parameters: Mapping[str, Any]) -> str:
+    """Return each version's authors, validation and card review as a gate would find them now."""
+    ids = [pk for (pk,) in snapshot.all(VERSION_IDS_SQL, parameters)]
+    versions = list(ArtifactVersion.objects.filter(pk__in=ids).select_related("artifact"))
+    prefetch_same_content(versions)
+    authors, reviews = load_model_involvements(versions), find_valid_reviews(ids)
+    rows = [
+        {
+            "id": pk,
+            "authors": list(authors[pk].direct),
+            "validation": result.get_state(snapshot.at),
+            "card_reviewed": pk in reviews,
+        }
+        for pk, result in load_validation_results(versions).items()
+    ]
+    return orjson.dumps(rows).decode()
 
 
 def _add_report(archive: PackZipArchive, file_name: str, sha256: str) -> str:

@@ -25,7 +25,8 @@ _MODEL_TABLES: Final = {
     "validation card_reviewed",
     "change_requests": "change_request version environment kind state requested_by*",
     "approvals": "change_request approver roles decision given_at comment*",
-    "deployments": "change_request version environment* state started_at finished_at",
+    "deployments": "change_request version environment* state started_at finished_at "
+    "validation card_reviewed",
     "monitoring_rules": "name environment metric* minimum maximum max_silence_hours status",
     "monitoring_reports": "added_at version kind summary* facts*",
 }

@@ -8,13 +8,12 @@ from typing import TypeAlias
 from django.db.models import F
 
 from audit.entries.timestamps import format_utc
-from catalog.artifacts.identity import find_fact_sources
 from catalog.models import ArtifactVersion
 from common.canonical import Json
 from releases.gates.gate import GateModelCard
 from releases.model_review.cards.content import get_missing_fields
+from releases.model_review.cards.valid_reviews import find_objections, prefetch_reviews
 from releases.models import CardReview, CardRevision, ModelCard
-from releases.models.card import is_reviewed_expression
 from releases.reasons.reason import Actor
 
 
@@ -40,32 +39,18 @@ ModelCardStateMap: TypeAlias = Mapping[int, ModelCardState]
 
 def load_card_states(versions: Collection[ArtifactVersion], at: datetime) -> ModelCardStateMap:
     """Return the card states of the versions that have a card, in a constant number of queries."""
-    rows = CardRevision.objects.filter(
+    revisions = CardRevision.objects.filter(
         card__artifact_version__in=versions, number=F("card__revision")
-    ).annotate(is_reviewed=is_reviewed_expression("card__artifact_version"))
+    )
+    rows = list(revisions.select_related("card"))
+    prefetch_reviews([row.card for row in rows])
     objections = find_objections(versions)
     return {
         row.card.artifact_version_id: _build_state(
             row, at, objections.get(row.card.artifact_version_id)
         )
-        for row in rows.select_related("card")
+        for row in rows
     }
-
-
-def find_objections(versions: Collection[ArtifactVersion]) -> dict[int, CardReview]:
-    """Return the latest review of the same content under another name, if it requested changes."""
-    sources = find_fact_sources(versions)
-    reviews = CardReview.objects.filter(
-        revision__card__artifact_version__in=[row for rows in sources.values() for row in rows]
-    ).select_related("revision__card__artifact_version__artifact")
-    newest_first = list(reviews.order_by("-id"))
-    latest = {
-        pk: next(
-            (row for row in newest_first if row.revision.card.artifact_version in others), None
-        )
-        for pk, others in sources.items()
-    }
-    return {pk: review for pk, review in latest.items() if review and review.sent_back}
 
 
 def get_missing_revision_fields(revision: CardRevision) -> list[str]:
@@ -78,7 +63,7 @@ def _build_state(
     revision: CardRevision, at: datetime, objection: CardReview | None
 ) -> ModelCardState:
     card = revision.card
-    is_reviewed = vars(revision)["is_reviewed"]
+    is_reviewed = card.is_reviewed
     missing = get_missing_revision_fields(revision)
     overdue = card.is_overdue(at)
     facts: dict[str, Json] = {

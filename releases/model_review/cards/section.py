@@ -9,7 +9,6 @@ from models_registry.models import ModelVersion
 from releases.model_review.cards.display import get_card_badges
 from releases.model_review.cards.revisions import get_current_revision
 from releases.models import ModelCard
-from releases.models.card import is_reviewed_expression
 
 
 def card_section(version: ModelVersion, caller: User) -> ModelVersionSection | None:
@@ -25,11 +24,10 @@ def card_section(version: ModelVersion, caller: User) -> ModelVersionSection | N
 
 
 def get_card_summary(version: ArtifactVersion, caller: User) -> dict[str, Any]:
-    """Return the summary's template context in two queries, plus a permission check if there is no card."""
+    """Return the summary's template context, in a constant number of queries."""
     if version.artifact.kind != ArtifactKind.MODEL:
         return {}
-    cards = ModelCard.objects.annotate(has_valid_review=is_reviewed_expression("artifact_version"))
-    card = cards.filter(artifact_version=version).first()
+    card = ModelCard.objects.filter(artifact_version=version).first()
     revision = get_current_revision(card)
     can_edit = card is None and has_permission(
         caller, Permission.EDIT_MODEL_CARD, version.artifact.project

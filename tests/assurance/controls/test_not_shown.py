@@ -9,8 +9,10 @@ from assurance.controls.catalog import find_control
 from assurance.controls.checks import get_all_checks
 from assurance.controls.evaluation import evaluate_controls, run_checks
 from assurance.controls.scope import ControlScope
+from catalog.actions.create_environment import create_environment
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.grant_membership import grant_membership
+from catalog.actions.update_environment import update_environment
 from catalog.models import ApiToken, Role
 from catalog.protection.errors import ApprovalRequired
 from releases.actions.activate_policy import activate_policy
@@ -186,3 +188,30 @@ def test_records_count_while_they_are_in_effect():
         list(get_all_checks().values()), ControlScope(projects=None, until=before), whole=True
     )
     assert [name for name, result in results.items() if result.cases] == []
+
+
+def test_enforcing_the_policy_does_not_change_an_earlier_period():
+    team, end = ReportOnlyTeam(), timezone.now()
+    update_environment(team.production, report_only=False, by=team.admin)
+    assert count("environments-governed", tier="production", until=end) == (1, 0, 1)
+    assert count("environments-governed", tier="production") == (1, 0, 0)
+
+
+def test_order_and_tiers_count_as_they_were_at_the_end_of_the_period():
+    project, admin = factories.project("lending", environments=()), factories.admin()
+    staging = create_environment(project, name="qa", tier="staging", by=admin)
+    create_environment(project, name="live", tier="production", by=admin)
+    ends = [timezone.now()]
+    for change in ({"position": 2}, {"position": 1}, {"tier": "production"}, {"position": 2}):
+        update_environment(staging, **change, by=admin)
+        ends.append(timezone.now())
+    check = get_all_checks()["production-apart"]
+    scopes = [ControlScope(projects=("lending",), environment="live", until=end) for end in ends]
+    results = [run_checks([check], scope, whole=True)[check.name] for scope in scopes]
+    assert [(row.cases, row.not_shown_count) for row in results] == [
+        (1, 0),
+        (1, 1),
+        (1, 0),
+        (1, 1),
+        (1, 1),
+    ]

@@ -12,7 +12,10 @@ from django.utils import timezone
 from playwright.sync_api import expect
 
 from assurance.dora_metrics.presentation import format_duration, format_percent
+from assurance.dora_metrics.scope import ReportScope
+from assurance.dora_metrics.waiting import compute_approval_waits, find_blocking_gates
 from audit.recording.record import record
+from catalog.actions.update_environment import update_environment
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Deployment
 from releases.actions.reevaluate import reevaluate
@@ -72,6 +75,24 @@ def add_history(world, *changes, days_ago=3, environment=None):
 
 def read_csv(client, path, **params):
     return list(csv.DictReader(io.StringIO(client.get(path, params).content.decode("utf-8-sig"))))
+
+
+def test_change_keeps_its_tier_when_the_environment_gets_another(world):
+    def read(tier):
+        body = create_api_client(world.tom).get(API, {"tier": tier}).json()
+        scope = ReportScope([world.project.pk], start, timezone.now(), tier)
+        return body["all"]["deployments"], compute_approval_waits(scope), find_blocking_gates(scope)
+
+    start = timezone.now()
+    world.deployed()
+    before = read("staging")
+    assert before[0] == 1
+    assert before[1]
+    update_environment(world.staging, tier="production", by=factories.admin())
+    assert (read("staging"), read("production")) == (before, (0, [], []))
+    world.staging.refresh_from_db()
+    world.deployed()
+    assert (read("staging")[0], read("production")[0]) == (1, 1)
 
 
 def test_emergency_change_is_a_failure_of_the_deployment_it_fixed(world, client):

@@ -68,6 +68,10 @@ def test_record_is_complete_isolated_and_verifiable(bank, pack_builder, tmp_path
     pack, folder = export(pack_builder, tmp_path)
     first = json.loads((folder / "model/versions.jsonl").read_bytes().splitlines()[-1])
     assert first["trainer_name"] == "client-reported"
+    assert (first["validation"], first["card_reviewed"]) == ("validated", True)
+    assert person("tom").pseudonym in str(first["trained_or_registered_by"])
+    deployed = json.loads((folder / "model/deployments.jsonl").read_bytes().splitlines()[0])
+    assert (deployed["validation"], deployed["card_reviewed"]) == ("validated", True)
     assert [row["pseudonym"] for row in first["vouched_for_by"]] == [person("tom").pseudonym]
     assert [path.name for path in folder.glob("model/*.jsonl") if not path.read_bytes()] == []
     assert json.loads((folder / "model/replaced_metrics.jsonl").read_bytes())["value"] == 0.476
