@@ -61,7 +61,9 @@ def _link_pending_branch_change(gate: GateResult, request: ChangeRequest) -> Blo
     changes = list(find_pending_branch_changes(request.project_id).values())
     if not changes:
         return None
-    message = f"{gate.satisfied_by} A change to the release branches needs a second person."
+    message = (
+        f"{gate.satisfied_by} A change to the release branches is waiting for a second person."
+    )
     if len(changes) > 1:
         return BlockerLink(message, *_get_review_link(gate, request.project.slug))
     return BlockerLink(message, changes[0].get_absolute_url(), "View pending change")
