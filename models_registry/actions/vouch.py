@@ -94,7 +94,8 @@ def vouch_for_version(
 
 def _add_job(voucher: Voucher, source: JobSource, by: User) -> None:
     voucher.commit, voucher.build_url = source.commit, source.build_url
-    errors = collect_field_errors(voucher, "commit", "build_url")
+    voucher.repository = source.repository
+    errors = collect_field_errors(voucher, "repository", "commit", "build_url")
     lists = {}
     for name in ("authors", "starters", "earlier_authors"):
         lists[name], invalid = validate_authors(getattr(source, name))

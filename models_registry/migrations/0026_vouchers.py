@@ -24,6 +24,7 @@ class Migration(migrations.Migration):
                 ('id', models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name='ID')),
                 ('digest', models.CharField(blank=True, db_index=True, max_length=71)),
                 ('vouched_at', models.DateTimeField(auto_now_add=True)),
+                ('repository', models.CharField(blank=True, max_length=500)),
                 ('commit', models.CharField(blank=True, max_length=64)),
                 ('build_url', models.URLField(blank=True, max_length=500)),
                 ('authors', models.JSONField(blank=True, default=list)),

@@ -16,6 +16,7 @@ class Voucher(models.Model):
     vouched_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     """A person, the issuer of an unconfirmed credential, or the service account of a confirmed job."""
     vouched_at = models.DateTimeField(auto_now_add=True)
+    repository = models.CharField(max_length=500, blank=True)
     commit = models.CharField(max_length=64, blank=True)
     build_url = URLField(max_length=500, blank=True)
     authors = models.JSONField(default=list, blank=True)

@@ -32,6 +32,7 @@ class StoredSummary:
         provider_commits: pairs of a user and a commit that the Git provider shows as theirs.
         mergers: the users who merged its pull requests.
         author_source: an ``AuthorSource``; empty without commits, and before 0.7.0.
+        has_unvouched_model: whether only a name in a registry says who trained a model.
         lookups: the ranges that a worker has yet to read from the Git provider.
         has_earlier_rules: whether authors count as they did in 0.6.0.
     """
@@ -52,6 +53,7 @@ class StoredSummary:
     provider_commits: list[list[Any]] = field(default_factory=list)
     mergers: list[int] = field(default_factory=list)
     author_source: str = ""
+    has_unvouched_model: bool = False
     lookups: list[Mapping[str, Any]] = field(default_factory=list)
     has_earlier_rules: bool = True
 

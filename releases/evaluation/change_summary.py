@@ -5,6 +5,7 @@ from itertools import islice
 from typing import Any, Final
 
 from catalog.artifacts.author_accounts import get_identity_keys, needs_account
+from catalog.artifacts.authors import is_vouched_name
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
 from releases.contents.change_history import is_mlflow_user
@@ -54,6 +55,10 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         provider_commits=sorted(map(list, written)),
         mergers=sorted({user.pk for user in provider.mergers}),
         author_source=_get_author_source(context),
+        has_unvouched_model=any(
+            is_mlflow_user(row.author) and not is_vouched_name(row.author)
+            for row in context.history.credits
+        ),
         lookups=provider.lookups,
         has_earlier_rules=context.people.has_earlier_rules,
     ).serialize()

@@ -35,7 +35,7 @@ class Authorship(TypedDict):
         cross_reviewed: the authors whose work the met rules had other people approve.
         required: the number of approvals that the policy asked for.
         is_reviewed: whether every commit passed the code review gate.
-        author_source, mergers: see ``StoredSummary``. Records before 0.7.0 lack them.
+        author_source, mergers, has_unvouched_model: see ``StoredSummary``. Records before 0.7.0 lack them.
     """
 
     authors: list[Party]
@@ -52,6 +52,7 @@ class Authorship(TypedDict):
     is_report_only: bool
     author_source: NotRequired[str]
     mergers: NotRequired[list[int]]
+    has_unvouched_model: NotRequired[bool]
     statements: NotRequired[list[AuthorStatement]]
 
 

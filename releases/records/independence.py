@@ -39,6 +39,7 @@ class IndependenceResult(TypedDict):
     unmatched: list[dict[str, str]]
     merged_by: list[int]
     basis: NotRequired[str]
+    rests_on_registry_name: NotRequired[bool]
     statements: NotRequired[list[tuple[int | None, int]]]
 
 
@@ -103,6 +104,8 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
     }
     if authorship.get("author_source") and judged:
         result["basis"] = _get_basis(authorship, origins)
+    if authorship.get("has_unvouched_model") and judged and not has_two:
+        result["rests_on_registry_name"] = True
     if statements := authorship.get("statements"):
         result["statements"] = [(row["author"].get("user"), row["by"][0]) for row in statements]
     return result

@@ -45,6 +45,10 @@ _RESTS_ON_ADDRESSES: Final = (
     "Independence rests on commit addresses, which anyone can set. No connected and confirmed "
     "repository showed who pushed the commits."
 )
+_RESTS_ON_REGISTRY_NAME: Final = (
+    "Independence rests on the trainer's name in the model registry. "
+    "Nobody vouched for the version."
+)
 _COVERAGE: Final = {
     Coverage.SEEN: "Seen and accepted by {names}.",
     Coverage.PARTLY_SEEN: "{names} saw only some of its findings.",
@@ -72,6 +76,8 @@ def explain_independence(result: IndependenceResult) -> Iterator[str]:
         yield _CROSS_REVIEW
     if result.get("basis") == AuthorSource.ADDRESSES and result["independent"] != Independence.NO:
         yield _RESTS_ON_ADDRESSES
+    if result.get("rests_on_registry_name") and result["independent"] == Independence.YES:
+        yield _RESTS_ON_REGISTRY_NAME
     yield from (_COVERED_DOUBTS[doubt] for doubt in result["covered_doubts"])
     if result["independent"] == Independence.UNKNOWN:
         yield from (

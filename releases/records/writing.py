@@ -132,6 +132,7 @@ def _build(
             "is_report_only": request.report_only,
             "author_source": summary.author_source,
             "mergers": summary.mergers,
+            "has_unvouched_model": summary.has_unvouched_model,
         }
         record = ChangeRecord(
             change_request=request,

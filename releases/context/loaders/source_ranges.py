@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.models import ArtifactVersion, CommitList
 from catalog.models.artifact import NULL_COMMIT
+from models_registry.models import Voucher
 from releases.contents.change_history import SCRIPTS, VALUES
 from releases.contents.source_ranges import SourceRange
 from releases.contents.version_changes import VersionChange
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 def find_source_ranges(context: "ChangeContext") -> list[SourceRange]:
     ranges = [row for step in context.steps for row in _find_item_ranges(context, step)]
     ranges += _find_whole_ranges(context)
+    ranges += _find_training_ranges(context)
     ranges += _find_values_ranges(context)
     ranges += _find_script_ranges(context)
     return ranges
@@ -49,6 +51,31 @@ def _find_whole_ranges(context: "ChangeContext") -> Iterator[SourceRange]:
                 part, str(version), version, (version.repository,), "", version.commit
             )
             yield from _start_at(source, version, lists[version.pk].commits)
+
+
+def _find_training_ranges(context: "ChangeContext") -> Iterator[SourceRange]:
+    """A job that vouched for a model ran the commits since the deployed model's job."""
+    parts = {part for part, _ in context.release_history.whole}
+    steps = [row for row in context.steps if row.to.artifact_id in parts and row.to.vouched_commit]
+    jobs = Voucher.objects.filter(
+        digest__in=[step.to.digest for step in steps],
+        version__model__registry__project=context.project,
+        problem="",
+    )
+    repositories = dict(jobs.exclude(repository="").values_list("commit", "repository"))
+    for step in steps:
+        version, head = step.to, step.to.vouched_commit
+        base = next((row.version.vouched_commit for row in step.present if row.is_certain), "")
+        if head in repositories and head != base:
+            yield SourceRange(
+                version.artifact_id,
+                str(version),
+                version,
+                (repositories[head],),
+                base or head,
+                head,
+                has_all_paths=version.artifact.name not in context.project.source_paths,
+            )
 
 
 def _find_values_ranges(context: "ChangeContext") -> Iterator[SourceRange]:

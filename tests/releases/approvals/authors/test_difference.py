@@ -149,13 +149,13 @@ def test_emergency_that_removes_commits_needs_two_people(is_by_person):
 class ModelTeam(MixedTeam):
     """A pipeline deploys an image and a model from one repository."""
 
-    def __init__(self) -> None:
+    def __init__(self, executor="pipeline") -> None:
         super().__init__("model-and-service", protected=False)
         factories.member("rob", self.project, "risk")
         self.image = self.build("ann", other_commits=[])
         first = self.image.commit_list.commits
         self.deploy(self.image, self.retrain(*first))
-        set_target(self.production, TargetSpec(executor="pipeline"), by=self.admin)
+        set_target(self.production, TargetSpec(executor=executor), by=self.admin)
         self.production = type(self.production).objects.get(pk=self.production.pk)
         self.protect()
 
