@@ -119,11 +119,12 @@ def test_hidden_author_needs_a_colleague(repository, reader):
     release(reader, repository, "1.0.1")
     approve_after_bob(reader)
 
-    reader.run("sed -i 's/^gzip/echo rebuilt >> image.tar; gzip/' build.sh\nsh ~/release.sh &\n")
+    reader.run("sed -i 's/^gzip/echo rebuilt >> image.tar; gzip/' build.sh\ngit tag -d 1.0.1\n")
+    start_pipeline(reader, "1.0.2")
     approve_after_bob(reader)
 
     repository.commit("bob", "Change the base image", directory="docker")
-    release(reader, repository, "1.0.2")
+    release(reader, repository, "1.0.3")
     approve_after_bob(reader)
 
     reader.sign_in("alice")
