@@ -249,7 +249,7 @@ class ChangeContext:
     @fact
     def history(self) -> ChangeHistory:
         """The versions, commits and authors that the release, the Helm values and the scripts add."""
-        release, others = self.release_history, [self.values_history, *self.further_commits]
+        release, others = self.release_history, self._other_sources
         titles = {commit["id"]: commit["title"] for row in others for commit in row.commits}
         credited = [*release.credits, *(credit for row in others for credit in row.credits)]
         return replace(release, credits=credited, commits={**release.commits, **titles})
@@ -257,8 +257,12 @@ class ChangeContext:
     @fact
     def listed_commits(self) -> list[Mapping[str, Any]]:
         """The commits that count, with their people, as CI listed them."""
-        sources = [*self.release_history.included, self.values_history, *self.further_commits]
-        return [commit for source in sources for commit in source.commits]
+        listed = [commit for row in self.release_history.included for commit in row.commits]
+        return listed + [commit for row in self._other_sources for commit in row.commits]
+
+    @property
+    def _other_sources(self) -> list[ValuesHistory | FurtherCommits]:
+        return [self.values_history, *self.further_commits]
 
     @fact
     def further_commits(self) -> list[FurtherCommits]:

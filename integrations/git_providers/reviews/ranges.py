@@ -39,7 +39,7 @@ class RangeReader:
     @property
     def is_due(self) -> bool:
         lookup = self._lookup
-        if lookup.pk is None or lookup.side_commits is None or _is_old(lookup):
+        if not lookup.pk or lookup.side_commits is None or _is_old(lookup):
             return True
         records = self._repository.merges.filter(commit__in=lookup.commits + lookup.side_commits)
         return any(self._awaits_log(row.merge) for row in records.filter(is_final=False))
@@ -112,7 +112,7 @@ class RangeReader:
             return True
         # A shorter range may have started in the middle of the pull request.
         may_be_cut_off = {ReviewProblem.CONTENT_DIFFERS, ReviewProblem.DIVERGED}
-        if self._lookup.pk is None and record.data["problem"] in may_be_cut_off:
+        if not self._lookup.pk and record.data["problem"] in may_be_cut_off:
             return True
         return not record.is_final and (self._awaits_log(record.merge) or _is_old(record))
 
