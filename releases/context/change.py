@@ -30,6 +30,7 @@ from releases.contents.further_commits import FurtherCommits
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.outside_commits import find_outside_commits
 from releases.contents.same_releases import OverlappingRelease, find_overlapping_releases
+from releases.contents.stored_summary import get_summary
 from releases.contents.values import changes_values
 from releases.contents.values_history import (
     ValuesHistory,
@@ -328,7 +329,8 @@ class ChangeContext:
         commits = self.commit_provider(self.reported_commits, self._commit_ranges)
         values = self.values_history
         commits = commits.including(values.commits, values.repository, "Helm values")
-        for row in self.further_commits:
+        summary = get_summary(self.change_request)  # so that pages rarely need the history
+        for row in self.further_commits if summary and summary.further_commits else ():
             commits = commits.including(row.commits, row.repository, row.name)
         return commits
 

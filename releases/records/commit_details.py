@@ -4,21 +4,18 @@ from dataclasses import asdict
 from typing import Any
 
 from releases.contents.commits import Commit, Reference, ReleaseCommits, get_author_names
-from releases.contents.stored_summary import StoredSummary
 from releases.context.change import ChangeContext
 from releases.models import ChangeRecord, ChangeRequest
 from releases.records.authors import iter_commits, load_versions
 
 
-def capture_commits(request: ChangeRequest, summary: StoredSummary) -> dict[str, Any]:
+def capture_commits(request: ChangeRequest, deployed_ids: dict[int, int]) -> dict[str, Any]:
     """Return the difference from the versions that were deployed at the last evaluation.
 
     Names from Git stay in the versions' commit lists, where erasure finds them.
     """
     context = ChangeContext(request)
-    context.applied_ids, context.version_graph = summary.deployed_versions or {}, None
-    if not summary.further_commits:
-        context.further_commits = []
+    context.applied_ids, context.version_graph = deployed_ids, None
     details = asdict(context.commits)
     for commit in (*details["new"], *details["taken_back"]):
         del commit["authors"]

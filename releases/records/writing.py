@@ -59,9 +59,8 @@ class _Surroundings(NamedTuple):
 def write_record(request: ChangeRequest) -> None:
     """Record a locked request that is about to start or close."""
     summary = get_summary(request)
-    details = None
-    if summary and summary.deployed_versions is not None:
-        details = capture_commits(request, summary)
+    deployed = summary.deployed_versions if summary else None
+    details = None if deployed is None else capture_commits(request, deployed)
     _save(*_build([copy(request)], details))
 
 
