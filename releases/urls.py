@@ -66,7 +66,7 @@ artifact_patterns: list[URLPattern | URLResolver] = [
         name="add-authors",
     ),
     path(
-        "artifact-versions/<int:pk>/authors/<int:position>/confirm/",
+        "artifact-versions/<int:pk>/authors/confirm/",
         artifacts.ConfirmAuthor.as_view(),
         name="confirm-author",
     ),

@@ -4,7 +4,7 @@ from typing import Any, BinaryIO, cast
 
 from django.core.files.uploadedfile import UploadedFile
 from django.db.models import Count, Exists, OuterRef, Q
-from django.http import FileResponse, Http404, HttpRequest, HttpResponse
+from django.http import FileResponse, HttpRequest, HttpResponse
 from django.http.response import HttpResponseBase
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
@@ -150,13 +150,12 @@ class AddAuthors(PageAction, ArtifactVersionPage):
 
 
 class ConfirmAuthor(PageAction, ArtifactVersionPage):
-    """``/artifact-versions/<id>/authors/<position>/confirm/``."""
+    """``/artifact-versions/<id>/authors/confirm/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        position = self.kwargs["position"]
-        if str(position) not in self.version.author_statements:
-            raise Http404
-        add_authors(self.version, authors=[self.version.authors[position]], by=self.caller)
+        version, position = self.version, self.request.POST.get("position", "")
+        authors = [version.authors[int(position)]] if position in version.author_statements else []
+        add_authors(version, authors=authors, by=self.caller)
         return "Author confirmed."
 
     def get_success_url(self) -> str:

@@ -219,7 +219,7 @@ api/v1/waivers/<int:pk>/confirm/
 api/v1/waivers/<int:pk>/end/
 artifact-versions/<int:pk>/
 artifact-versions/<int:pk>/authors/
-artifact-versions/<int:pk>/authors/<int:position>/confirm/
+artifact-versions/<int:pk>/authors/confirm/
 artifact-versions/<int:pk>/bar/
 artifact-versions/<int:pk>/card/
 artifact-versions/<int:pk>/card/compare/

@@ -194,9 +194,9 @@ def test_added_author_is_a_statement_until_another_person_confirms_it():
 
     skipped.refresh_from_db()
     position = skipped.authors.index(author("cai"))
-    url = f"/artifact-versions/{skipped.pk}/authors/{position}/confirm/"
+    url = f"/artifact-versions/{skipped.pk}/authors/confirm/"
     assert url in team.browser(team.ben).get(f"/artifact-versions/{skipped.pk}/").text
-    assert team.browser(team.ben).post(url).status_code == 302
+    assert team.browser(team.ben).post(url, {"position": position}).status_code == 302
 
     assert run_check("makers-did-not-sign").exceptions == 1
     assert "from yes to no" in read_rows()[0].corrections[-1]

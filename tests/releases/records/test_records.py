@@ -74,6 +74,8 @@ def test_sweep_reconstructs_the_requests_that_an_earlier_version_closed():
     team.request(team.build("ben"))
     fields = ("pk", "tier", "tests", "commits", "result", "was_deployed_earlier", "version_ids")
     recorded = list(ChangeRecord.objects.order_by("pk").values(*fields))
+    for row in recorded:
+        assert row["result"].pop("basis") == "commit_addresses"  # earlier versions did not store it
     store_as_version_0_5()
 
     store()
