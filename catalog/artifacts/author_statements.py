@@ -14,7 +14,7 @@ from catalog.access.delegations import load_delegations
 from catalog.artifacts.authors import merge_authors
 from catalog.models import ArtifactVersion, User
 
-Speaker: TypeAlias = list[int]
+Declarer: TypeAlias = list[int]
 """The ID of the person who named an author, followed by those whose delegate they were."""
 
 
@@ -28,30 +28,30 @@ def add_stated_authors(
     """
     count, before = len(version.authors), dict(version.author_statements)
     version.authors = merge_authors(version.authors, authors)
-    speaker = _get_speaker(version, by) if by.is_person else None
+    declarer = _get_declarer(version, by) if by.is_person else None
     for position in map(version.authors.index, authors):
-        speakers = version.author_statements.get(str(position), [])
-        if speaker is None:
+        declarers = version.author_statements.get(str(position), [])
+        if declarer is None:
             version.author_statements.pop(str(position), None)
-        elif (speakers or position >= count) and by.pk not in get_speaker_ids(speakers):
-            version.author_statements[str(position)] = [*speakers, speaker]
+        elif (declarers or position >= count) and by.pk not in get_declarer_ids(declarers):
+            version.author_statements[str(position)] = [*declarers, declarer]
     return len(version.authors) > count or version.author_statements != before
 
 
-def _get_speaker(version: ArtifactVersion, person: User) -> Speaker:
+def _get_declarer(version: ArtifactVersion, person: User) -> Declarer:
     delegations = load_delegations(version.artifact.project_id)
     return [person.pk, *sorted(delegations.principals_of(person.pk, timezone.now()))]
 
 
-def get_speakers(version: ArtifactVersion, position: int) -> list[Speaker]:
-    """Return who named the author at that position; nobody if CI or an earlier version added them."""
+def get_declarers(version: ArtifactVersion, position: int) -> list[Declarer]:
+    """Return who named the author at that position; empty if CI or an earlier version added them."""
     return list(version.author_statements.get(str(position), ()))
 
 
-def get_speaker_ids(speakers: Iterable[Speaker]) -> list[int]:
-    return list(dict.fromkeys(speaker[0] for speaker in speakers))
+def get_declarer_ids(declarers: Iterable[Declarer]) -> list[int]:
+    return list(dict.fromkeys(declarer[0] for declarer in declarers))
 
 
-def is_confirmed(speakers: Sequence[Speaker]) -> bool:
+def is_confirmed(declarers: Sequence[Declarer]) -> bool:
     """A person and their delegate count once."""
-    return any(set(first).isdisjoint(second) for first, second in combinations(speakers, 2))
+    return any(set(first).isdisjoint(second) for first, second in combinations(declarers, 2))

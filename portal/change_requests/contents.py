@@ -74,14 +74,14 @@ def _build_independence(detail: ChangeRequestDetail) -> dict[str, Any] | None:
         return None
     corrections = [(row.recorded_at, row.cause, row.result) for row in record.corrections.all()]
     result = corrections[-1][2] if corrections else record.result
-    speakers = User.objects.filter(pk__in=get_statement_user_ids(result))
+    declarers = User.objects.filter(pk__in=get_statement_user_ids(result))
     return {
         "value": result["independent"],
         "notes": [
             *([SELF_APPROVED] if result["is_self_approved"] else ()),
             *(DOUBTS[doubt] for doubt in result["doubts"] if doubt == Doubt.UNKNOWN_AUTHOR),
             *explain_independence(result),
-            *describe_statements(result, {user.pk: user.display_name for user in speakers}),
+            *describe_statements(result, {user.pk: user.display_name for user in declarers}),
             *dict.fromkeys(describe_corrections(record.result, corrections)),
         ],
     }

@@ -1,4 +1,4 @@
-"""Git names whoever merges, rebases or updates a pull request in its commits. That is not authorship."""
+"""Commits also name the users who merged, rebased or updated a pull request, but they are not authors."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace

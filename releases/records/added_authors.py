@@ -4,7 +4,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from catalog.artifacts.author_accounts import needs_account
-from catalog.artifacts.author_statements import Speaker, get_speaker_ids, get_speakers, is_confirmed
+from catalog.artifacts.author_statements import (
+    Declarer,
+    get_declarer_ids,
+    get_declarers,
+    is_confirmed,
+)
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.models import ArtifactVersion
 from releases.contents.parties import Party
@@ -20,7 +25,7 @@ from releases.records.authorship import (
 
 class AddedAuthor(NamedTuple):
     author: Mapping[str, str]
-    speakers: Sequence[Speaker]
+    declarers: Sequence[Declarer]
     """Empty unless a person added the author."""
 
 
@@ -30,7 +35,7 @@ def list_added_authors(
     for pk, count in zip(record.version_ids, record.author_counts, strict=True):
         for position, author in enumerate(versions[pk].authors[count:], start=count):
             if needs_account(author) and BEFORE_STARTING_COMMIT_KEY not in author:
-                yield AddedAuthor(author, get_speakers(versions[pk], position))
+                yield AddedAuthor(author, get_declarers(versions[pk], position))
 
 
 def add_authors(authorship: Authorship, added: Sequence[AddedAuthor], accounts: Accounts) -> None:
@@ -46,11 +51,11 @@ def add_authors(authorship: Authorship, added: Sequence[AddedAuthor], accounts: 
         same = [
             other for other, own in zip(added, parties, strict=True) if _is_listed(party, [own])
         ]
-        speakers = [speaker for other in same for speaker in other.speakers]
-        if is_confirmed(speakers) or not all(other.speakers for other in same):
+        declarers = [declarer for other in same for declarer in other.declarers]
+        if is_confirmed(declarers) or not all(other.declarers for other in same):
             authorship["authors"].append({**party, "own_commits": []})
         else:
-            statement: AuthorStatement = {"author": party, "by": get_speaker_ids(speakers)}
+            statement: AuthorStatement = {"author": party, "by": get_declarer_ids(declarers)}
             statements.setdefault(str(party.get("user") or party["identity"]), statement)
     if statements or "statements" in authorship:
         authorship["statements"] = list(statements.values())

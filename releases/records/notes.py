@@ -88,10 +88,10 @@ def explain_independence(result: IndependenceResult) -> Iterator[str]:
 
 
 def describe_statements(result: IndependenceResult, names: Mapping[int, str]) -> Iterator[str]:
-    for author, speaker in result.get("statements", ()):
+    for author, declarer in result.get("statements", ()):
         name = names[author] if author else "someone without an account"
         yield (
-            f"After the decision, {names[speaker]} named {name} as an author. This does not count "
+            f"After the decision, {names[declarer]} named {name} as an author. This does not count "
             "until another person confirms it on the version's page."
         )
 

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from catalog.artifacts.author_statements import get_speaker_ids, get_speakers, is_confirmed
+from catalog.artifacts.author_statements import get_declarer_ids, get_declarers, is_confirmed
 from catalog.models import ArtifactVersion, User
 
 
@@ -10,7 +10,7 @@ class StatementRow(NamedTuple):
     position: int
     authors: list[dict[str, str]]
     """The one author, as ``releases/authors.html`` expects it."""
-    speakers: list[str]
+    declarers: list[str]
     is_confirmed: bool
     is_own: bool
 
@@ -18,17 +18,19 @@ class StatementRow(NamedTuple):
 def list_statements(version: ArtifactVersion, viewer: User) -> list[StatementRow]:
     """Run one query if there are any."""
     by_position = {
-        position: get_speakers(version, position)
+        position: get_declarers(version, position)
         for position in sorted(map(int, version.author_statements))
     }
-    users = User.objects.in_bulk([row[0] for speakers in by_position.values() for row in speakers])
+    users = User.objects.in_bulk(
+        [row[0] for declarers in by_position.values() for row in declarers]
+    )
     return [
         StatementRow(
             position,
             [version.authors[position]],
-            [users[pk].display_name for pk in get_speaker_ids(speakers)],
-            is_confirmed(speakers),
-            is_own=viewer.pk in get_speaker_ids(speakers),
+            [users[pk].display_name for pk in get_declarer_ids(declarers)],
+            is_confirmed(declarers),
+            is_own=viewer.pk in get_declarer_ids(declarers),
         )
-        for position, speakers in by_position.items()
+        for position, declarers in by_position.items()
     ]

@@ -93,7 +93,7 @@ class MergeFinder:
         return merge
 
     def _add_merger(self, merge: Merge, pull: PullRequest) -> None:
-        """Whoever merged has added content. After a manual merge, only the log shows who that was."""
+        """The merge adds content, so its author counts. After a manual merge, only the log names them."""
         pushes = fetch_commit_pushes(self._reader, merge.commit, [pull.target_branch])
         logins = dict.fromkeys([merge.merged_by, *(push.login for push in pushes)])
         merge.authors += [{"login": login} for login in logins if login]

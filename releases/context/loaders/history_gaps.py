@@ -1,4 +1,4 @@
-"""The commits of a change that nobody has listed."""
+"""The commits of a change that neither CI nor a Git provider has listed."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

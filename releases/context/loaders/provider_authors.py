@@ -1,6 +1,6 @@
 """Who wrote and pushed a change's commits, according to the Git provider (docs/adr/0054)."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -17,6 +17,8 @@ from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import User
 from releases.contents.change_history import Part
 from releases.contents.code_reviews import Merge, ReviewProblem
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.contents.own_commits import find_own_commits
 from releases.contents.source_ranges import (
     MERGED_RANGES,
     MergedRange,
@@ -40,6 +42,12 @@ class Writer(NamedTuple):
 
     user: User
     part: Part
+    merge: Merge
+
+
+class _Selected(NamedTuple):
+    source: SourceRange
+    answer: MergedRange
     merge: Merge
 
 
@@ -78,7 +86,7 @@ class ProviderAuthors:
 
     @property
     def pull_request_commits(self) -> set[str]:
-        """The commits that merging added. Whoever wrote their content is among the ``writers``."""
+        """The commits that merging added. The authors of their content are among the ``writers``."""
         merges = [row for row in self.merges if row.number and row.has_known_pushers]
         return {commit for row in merges if not row.problem for commit in row.commits}
 
@@ -89,13 +97,9 @@ def load_provider_authors(context: "ChangeContext") -> ProviderAuthors:
     if not _reads_repositories(context) or not (ranges := find_source_ranges(context)):
         return result
     answers = list(zip(ranges, MERGED_RANGES.load()(context.project, ranges), strict=True))
-    selected = [
-        (source, answer, merge)
-        for source, answer in answers
-        for merge in _select_merges(context, source, answer)
-    ]
+    selected = _select_merges(context, answers)
     result.merges = [merge for _, answer, merge in selected if answer.is_confirmed]
-    _add_writers(result, context, [(source, merge) for source, _, merge in selected])
+    _add_writers(result, context, selected)
     _add_progress(result, context, answers)
     if context.restored:  # its content ran here before
         result.gaps.clear()
@@ -111,30 +115,44 @@ def _reads_repositories(context: "ChangeContext") -> bool:
 
 
 def _select_merges(
-    context: "ChangeContext", source: SourceRange, answer: MergedRange
-) -> Sequence[Merge]:
-    """The source paths decide, unless no commit inside them explains the change."""
+    context: "ChangeContext", answers: Sequence[tuple[SourceRange, MergedRange]]
+) -> list[_Selected]:
+    """The source paths decide, unless no commit inside them explains a part's change."""
+    own_commits = find_own_commits(context.listed_commits)
+    merges = [_Selected(source, answer, row) for source, answer in answers for row in answer.merges]
+    merges = [row for row in merges if not _is_own(row.merge, own_commits)]
+    inside = [row for row in merges if _is_inside(context, row.source, row.merge)]
+    unexplained = {row.part for row in context.outside_commits}
+    unexplained.update(
+        row.artifact_id for row in context.changed if row.artifact.kind not in NON_CUMULATIVE_KINDS
+    )
+    unexplained.difference_update(row.source.part for row in inside)
+    return inside + [row for row in merges if row.source.part in unexplained]
+
+
+def _is_own(merge: Merge, own_commits: Collection[str]) -> bool:
+    """Return whether a GitOps deployment made it, and no second account added to its pull request."""
+    logins = {person["login"] for person in merge.authors if person.get("login")}
+    is_pushed = merge.commit in own_commits and not merge.number
+    is_merged = not {merge.commit, *merge.commits}.isdisjoint(own_commits) and not merge.problem
+    return is_pushed or (is_merged and merge.has_known_pushers and len(logins) == 1)
+
+
+def _is_inside(context: "ChangeContext", source: SourceRange, merge: Merge) -> bool:
     if source.only:
-        return [row for row in answer.merges if {row.commit, *row.commits} & {*source.only}]
-    if source.has_all_paths:
-        return answer.merges
-    inside = [
-        row for row in answer.merges if affects_artifact(row, source.version, context.project)
-    ]
-    is_unexplained = any(row.part == source.part for row in context.outside_commits)
-    is_new_digest = source.version in context.changed and source.base != source.head
-    return inside or (answer.merges if is_unexplained or is_new_digest else ())
+        return not {merge.commit, *merge.commits}.isdisjoint(source.only)
+    return source.has_all_paths or affects_artifact(merge, source.version, context.project)
 
 
 def _add_writers(
-    result: ProviderAuthors, context: "ChangeContext", selected: Sequence[tuple[SourceRange, Merge]]
+    result: ProviderAuthors, context: "ChangeContext", selected: Sequence[_Selected]
 ) -> None:
-    people = [row for _, merge in selected for row in (*merge.authors, {"login": merge.merged_by})]
+    people = [row for *_, merge in selected for row in (*merge.authors, {"login": merge.merged_by})]
     keys = {key for person in people for key in get_identity_keys(person)}
     result.accounts = find_accounts(keys)
     claims = find_identity_claims(keys - result.accounts.keys())
     accepted = find_accepted_merges(context) if selected else set()
-    for source, merge in selected:
+    for source, _, merge in selected:
         for person in merge.authors:
             claimants = [
                 row.user for key in get_identity_keys(person) for row in claims.get(key, ())

@@ -17,7 +17,7 @@ __all__ = ["fake_api"]
 pytestmark = pytest.mark.django_db
 
 
-def test_whoever_pushed_the_training_code_is_an_author(anna, fake_api):
+def test_user_who_pushed_the_training_code_is_an_author(anna, fake_api):
     team, git = TrainingTeam(anna), FakeHistory("github", fake_api)
     for user in (team.mei, team.rita):
         add_identity(user, kind="scm_login", value=user.username, by=get_system_user())

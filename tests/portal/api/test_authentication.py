@@ -97,7 +97,7 @@ def test_raw_sql_token_lookup_matches_orm(plain_user):
     token = create_api_token(plain_user)
     user, api_token = authenticate_bearer_token(f"Bearer {token}")
     row = ApiToken.objects.usable().select_related("user").get()
-    assert vars(user).keys() == {*vars(row.user), "confirmation_ids", "job_source"}
+    assert vars(user).keys() == {*vars(row.user), "confirmation_ids", "job_source", "job_starter"}
     for field in User._meta.concrete_fields:
         assert getattr(user, field.attname) == getattr(row.user, field.attname)
     row.refresh_from_db(fields=["last_used_at"])

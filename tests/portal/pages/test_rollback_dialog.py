@@ -35,7 +35,11 @@ def document(*approvals, **sections):
 )
 def test_required_approvals_follow_the_rollback_rules_and_baselines(own, baseline, message):
     activation = own and PolicyActivation(policy_version=PolicyVersion(document=own))
-    baselines = [{"name": "company", "document": baseline}] if baseline else []
+    baselines = (
+        [{"name": "company", "document": baseline, "only_matching_rules": False}]
+        if baseline
+        else []
+    )
     assert describe_required_approvals(activation, baselines, ChangeKind.ROLLBACK).startswith(
         message
     )
