@@ -100,9 +100,9 @@ class EligibleApprovers:
 
     def with_substitutes(self, review: ReviewProgress) -> "EligibleApprovers":
         """Return a copy in which the substitutes match the rules that need one."""
-        added = {rule.name: review.get_candidates(rule) for rule in review.rules}
-        holders = {name: ids.union(added.get(name, ())) for name, ids in self.holders.items()}
-        return replace(self, holders=holders)
+        names = {rule.name for rule in review.rules if review.accepts_substitutes(rule)}
+        holders = {name: self.holders[name] | review.substitutes for name in names}
+        return replace(self, holders={**self.holders, **holders})
 
 
 def find_approvers(

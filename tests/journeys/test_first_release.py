@@ -43,6 +43,11 @@ def test_first_release_is_approved_and_reaches_production(reader):
         Select **Orders v1.0.0 → production**, select **Match authors**, and select **Verify**.
 
         Select **Inbox**, select **Orders v1.0.0 → production**, and select **Approve**.
+        The release skips the commits up to v0.9.0, so the page shows **two people must review**.
+    """)
+    reader.sign_in("carol")
+    reader.follow("""
+        Select **Inbox**, select **Orders v1.0.0 → production**, and select **Approve**.
         The job continues, and the page shows **v1.0.0 is deployed to production**.
 
         ```sh

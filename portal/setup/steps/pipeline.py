@@ -65,8 +65,8 @@ class PipelineForm(forms.Form):
     running_version = forms.CharField(
         label="Version in production today",
         required=False,
-        help_text="Its Git tag or commit. The first approval covers the commits since then. "
-        "Leave empty for a new service.",
+        help_text="Its Git tag or commit. Two people approve the first release, which covers the commits "
+        "since then. Leave empty for a new service.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     build_output = forms.CharField(

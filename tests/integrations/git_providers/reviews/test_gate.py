@@ -54,6 +54,7 @@ def test_reviewed_change_deploys_and_two_people_roll_it_back(team, git):
         "status": "passed",
         "reviewers": ["ben"],
         "problems": [],
+        "exempt_commits": [],
         "pull_requests": [{"number": 1, "url": f"{git.address}/pulls/1"}],
     }
     assert team.ship(team.roll_back(team.first, by=team.ben)).code_review["status"] == "not_checked"

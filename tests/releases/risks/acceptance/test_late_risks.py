@@ -6,6 +6,7 @@ import pytest
 from django.core import mail
 from django.urls import reverse
 
+from catalog.actions.end_absence import end_absence
 from catalog.errors import NotPermitted
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.comment import add_comment
@@ -185,6 +186,19 @@ def test_delegate_accepts_for_an_approver_who_has_left(make_team):
     team.report(plan(DATABASE))
     assert "counted_once" not in str(team.refresh(request).reasons)
     assert team.review(request, team.cai) == "queued"
+
+
+def test_former_delegate_does_not_accept(make_team):
+    security = [{"name": "security", "roles": ["security"], "required": 1}]
+    team = make_team(protected=False, roles=[("ann", "security")], approvals=security)
+    absence = delegate(team, team.ann, "security", team.cai)
+    request = team.submit()
+    assert team.approve(request, team.cai) == "queued"
+    end_absence(absence, by=team.ann)
+    team.report(plan(DATABASE))
+    assert team.refresh(request).waiting_for == [team.ann.pk]
+    with pytest.raises(AlreadyDecided):
+        team.approve(request, team.cai)
 
 
 def test_approver_who_now_acts_for_the_author_does_not_accept(make_team):
