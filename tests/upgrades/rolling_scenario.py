@@ -51,17 +51,12 @@ def create_project(admin: ApiClient) -> None:
     admin.put(f"{ENVIRONMENT}policy/", {"policy": "rolling", "version": 1})
 
 
-def prepare_change(engineer: ApiClient, label: str) -> dict:
+def prepare_change(engineer: ApiClient, label: str, **source) -> dict:
     """Register an image, upload a report, and return the body of a request to deploy it."""
     image = {"artifact": "api", "kind": "image", "version": label, "digest": f"sha256:{label * 64}"}
-    version = engineer.post(
-        f"{PROJECT}artifact-versions/",
-        image
-        | {
-            "uri": "example.com/api",
-            "source": {"authors": [{"email": User.objects.get(username="tom").email}]},
-        },
-    )
+    source["authors"] = [{"email": User.objects.get(username="tom").email}]
+    image |= {"uri": "example.com/api", "source": source}
+    version = engineer.post(f"{PROJECT}artifact-versions/", image)
     engineer.upload(f"artifact-versions/{version['id']}/evidence/", "junit", JUNIT)
     contents = {"version": label, "artifact_versions": [version["id"]]}
     release = engineer.post(f"{PROJECT}releases/", contents)

@@ -1,17 +1,21 @@
-"""Released verifiers accept the changes whose authors come from their difference or the Git provider."""
+"""Released verifiers accept the changes whose authors come from a difference, a provider or a voucher."""
 
 from catalog.actions.add_authors import add_authors
+from catalog.actions.decide_config_change import approve_config_change
 from tests.assurance.change_report.report import read_rows
 from tests.assurance.packs.pack_builder import assert_released_verifier_accepts
 from tests.assurance.packs.test_untampered_packs import assert_verified
+from tests.catalog.protection.test_delegate_consent import propose
 from tests.integrations.git_providers.conftest import BASE, fake_api
 from tests.integrations.git_providers.reviews.fakes import FakeHistory
 from tests.integrations.git_providers.reviews.scenario import DeliveryTeam
 from tests.integrations.git_providers.reviews.test_authors import squash_with_commit_by_ben
+from tests.models_registry.conftest import anna, fake_mlflow
+from tests.models_registry.vouchers.scenario import TrainingTeam
 from tests.releases.approvals.authors.test_difference import ModelTeam, Monorepo, commit
-from tests.releases.team import author
+from tests.releases.team import Team, author
 
-__all__ = ["fake_api"]
+__all__ = ["anna", "fake_api", "fake_mlflow"]
 
 
 def assert_accepted(pack_builder, tmp_path, count):
@@ -52,3 +56,26 @@ def test_deploy_script_that_comes_with_a_model(pack_builder, tmp_path):
     team.ship(request)
 
     assert_accepted(pack_builder, tmp_path, 2)
+
+
+def test_models_with_and_without_a_voucher(pack_builder, tmp_path, anna):
+    team = TrainingTeam(anna)
+    team.train("root")
+    team.ship(team.request_automatically())
+    team.vouch(team.train("root"), team.mei)
+    team.ship(team.request_automatically())
+    team.vouch_as_job(team.train("airflow"), "mei", starters=[author("ben")])
+    team.ship(team.request_automatically())
+
+    assert_accepted(pack_builder, tmp_path, 3)
+
+
+def test_delegate_to_whom_the_absent_person_consented(pack_builder, tmp_path):
+    team = Team(2, roles=[("dora", "viewer")])
+    change = propose(team.ann, "release-manager", team.dora, by=team.admin)
+    approve_config_change(change, by=team.ann)
+    request = team.request(team.build("ben"))
+    assert team.approve(request, team.dora) == "queued"
+    team.ship(request)
+
+    assert_accepted(pack_builder, tmp_path, 1)
