@@ -60,13 +60,17 @@ class CreatedEnvironmentSerializer(EnvironmentSerializer):
     )
 
     def get_warnings(self, environment: Environment) -> list[str]:
-        if environment.protected or environment.tier != Tier.PRODUCTION:
-            return []
-        warning = (
-            f"{environment.name} is not protected, so one person can change its policy, target or "
-            'approvers. To protect it, update it with "protected": true.'
-        )
-        return [warning]
+        return list_protection_warnings(environment)
+
+
+def list_protection_warnings(environment: Environment) -> list[str]:
+    if environment.protected or environment.tier != Tier.PRODUCTION:
+        return []
+    warning = (
+        f"{environment.name} is not protected, so one person can change its policy, target or "
+        'approvers. To protect it, update it with "protected": true.'
+    )
+    return [warning]
 
 
 class NewEnvironmentSerializer(StrictSerializer):

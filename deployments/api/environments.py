@@ -12,7 +12,11 @@ from rest_framework.response import Response
 
 from catalog.actions.update_environment import update_environment
 from catalog.api.endpoint import BaseApiView
-from catalog.api.environments import MAX_POSITION_VALUE, EnvironmentSerializer
+from catalog.api.environments import (
+    MAX_POSITION_VALUE,
+    EnvironmentSerializer,
+    list_protection_warnings,
+)
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictChoiceField, StrictIntegerField, StrictSerializer
 from catalog.models import Environment, Tier
@@ -153,7 +157,8 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
     )
     warnings = serializers.ListField(
         child=serializers.CharField(),
-        help_text="Deployed content that was rolled back elsewhere, and pending alias updates.",
+        help_text="Deployed content that was rolled back elsewhere, pending alias updates and, after a "
+        "change of tier, an unprotected production environment.",
     )
     doubts = serializers.ListField(
         child=serializers.CharField(),
@@ -216,9 +221,11 @@ class EnvironmentView(BaseApiView):
         """Requires `manage_project`."""
         environment = self.get_environment(slug, name)
         fields = self.validate_body(EnvironmentChangesSerializer)
-        return Response(
-            _serialize_environment(update_environment(environment, **fields, by=self.caller))
-        )
+        environment = update_environment(environment, **fields, by=self.caller)
+        body = _serialize_environment(environment)
+        if "tier" in fields:
+            body["warnings"] = [*body["warnings"], *list_protection_warnings(environment)]
+        return Response(body)
 
 
 def _serialize_verification(runs: Sequence[DeployedArtifact]) -> list[dict[str, Any]]:

@@ -80,9 +80,18 @@ class EligibleApprovers:
         ]
 
     def start_review(
-        self, policy: Policy, scopes: Mapping[str, frozenset[int]], *, needs_two_people: bool
+        self,
+        policy: Policy,
+        scopes: Mapping[str, frozenset[int]],
+        *,
+        needs_two_people: bool,
+        has_author_gaps: bool = False,
     ) -> ReviewProgress:
-        """Return the progress of a change that nobody has approved or endorsed yet."""
+        """Return the progress of a change that nobody has approved or endorsed yet.
+
+        Args:
+            has_author_gaps: whether a second person is needed for a cause that must never block.
+        """
         accepts_endorsements = policy.accepts_endorsements or needs_two_people
         endorsers = self.endorsers if accepts_endorsements else frozenset()
         rules = [
@@ -91,7 +100,7 @@ class EligibleApprovers:
         ]
         review = ReviewProgress(rules, endorsers, self.authors, needs_two_people, scopes=scopes)
         # Conditions can leave a single approver, who cannot be two people.
-        if policy.cross_review or all(rule.reason for rule in policy.approvals):
+        if policy.cross_review or has_author_gaps or all(rule.reason for rule in policy.approvals):
             barred = self.excluded.keys() - endorsers
             review = review.with_substitutes(frozenset(self.people.keys() - barred))
         everyone = review.everyone

@@ -8,7 +8,7 @@ from catalog.artifacts.author_accounts import get_identity_keys, needs_account
 from catalog.artifacts.authors import is_vouched_name
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
-from releases.contents.change_history import is_mlflow_user
+from releases.contents.change_history import SCRIPTS, is_mlflow_user
 from releases.contents.parties import Origin, Party
 from releases.contents.stored_summary import AuthorSource, StoredSummary
 from releases.context.change import ChangeContext
@@ -28,7 +28,7 @@ SUPPORTING_KINDS: Final = (ArtifactKind.CHART, ArtifactKind.DATASET)
 def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
     """Return the value of ``ChangeRequest.summary``."""
     context = evaluation.context
-    commits, provider = context.history.commits, context.people.provider
+    commits, provider = _list_commits(context), context.people.provider
     further = context.further_commits
     listing = {*context.history.versions, *(version for row in further for version in row.versions)}
     versions = sorted(listing, key=lambda row: row.pk)
@@ -62,6 +62,17 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         lookups=provider.lookups,
         has_earlier_rules=context.people.has_earlier_rules,
     ).serialize()
+
+
+def _list_commits(context: ChangeContext) -> dict[str, str]:
+    """Return ID → title. Only the Git provider shows the scripts' commits if no build lists them."""
+    commits = dict(context.history.commits)
+    for further in context.further_commits:
+        commits |= {row["id"]: row["title"] for row in further.commits if row["id"] not in commits}
+    for writer in context.people.provider.writers:
+        if writer.part == SCRIPTS:
+            commits.setdefault(writer.merge.commit, "")
+    return commits
 
 
 def _get_author_source(context: ChangeContext) -> str:

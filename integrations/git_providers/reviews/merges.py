@@ -7,7 +7,7 @@ from integrations.git_providers.client import ResourceNotFound
 from integrations.git_providers.reviews.changes import ChangeComparer
 from integrations.git_providers.reviews.patches import Patch
 from integrations.git_providers.reviews.people import add_people, get_commit_people
-from integrations.git_providers.reviews.pushes import fetch_commit_pushes
+from integrations.git_providers.reviews.pushes import fetch_commit_pushes, find_ancestors
 from integrations.git_providers.reviews.reader import (
     IncompleteData,
     PullRequest,
@@ -29,6 +29,7 @@ class MergeFinder:
         branches: Sequence[str],
     ) -> None:
         self._reader, self._base, self._commits, self._branches = reader, base, commits, branches
+        self._parents = {pk: row.parents for pk, row in commits.items()}
         self._changes = ChangeComparer(reader)
 
     def find(self, commit: str) -> Merge:
@@ -159,12 +160,7 @@ class MergeFinder:
 
     def _get_ancestors(self, commit: str) -> set[str]:
         """Return the commit and its ancestors within the range."""
-        ancestors, queue = set(), [commit]
-        while queue:
-            if (pk := queue.pop()) in self._commits and pk not in ancestors:
-                ancestors.add(pk)
-                queue += self._commits[pk].parents
-        return ancestors
+        return find_ancestors(commit, self._parents)
 
 
 def add_pushers(

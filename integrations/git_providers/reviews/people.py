@@ -10,7 +10,7 @@ from catalog.artifacts.author_accounts import needs_account
 from catalog.artifacts.coding_agents import is_coding_agent
 from integrations.git_providers.agent_commits import find_requesters
 from integrations.git_providers.base import ProviderCommit
-from integrations.git_providers.reviews.pushes import fetch_pull_pushes
+from integrations.git_providers.reviews.pushes import fetch_first_pushes, fetch_pull_pushes
 from integrations.git_providers.reviews.reader import PullRequest, Push, Review, ReviewReader
 from integrations.git_providers.reviews.revisions import RevisionComparer
 from releases.contents.code_reviews import Merge, ReviewProblem
@@ -53,13 +53,16 @@ def add_people(
         )
         for row in written
     ]
-    authors = [{"login": login} for login in (pull.author, *(push.login for push in pushes))]
+    first_pushes = fetch_first_pushes(reader, pull, commits, log[-1]) if is_complete else []
+    pushers = [push.login for push in (*pushes, *first_pushes)]
+    authors = [{"login": login} for login in (pull.author, *pushers)]
     authors += [author for group in by_commit for author in group]
     if any(map(is_coding_agent, authors)):
         assignees = pull.assignees if is_coding_agent(authors[0]) else ()
         authors += [{"login": login} for login in (*find_requesters(pull.text), *assignees)]
     merge.authors = list({tuple(author.items()): author for author in authors}.values())
-    merge.has_known_pushers = has_all_pushes and {"login": ""} not in authors
+    # A timeline does not show who pushed before the pull request was opened.
+    merge.has_known_pushers = is_complete and {"login": ""} not in authors
     merge.has_agent_commit = any(
         any(map(is_coding_agent, group)) and not any(map(needs_account, group))
         for group in by_commit

@@ -1,8 +1,8 @@
 """Find who pushed commits, in the provider's log. Unlike a commit's address, a push is authenticated."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
-from itertools import dropwhile, islice, pairwise
+from itertools import dropwhile, islice, pairwise, takewhile
 from typing import Final
 
 from integrations.git_providers.base import ProviderCommit
@@ -43,6 +43,38 @@ def fetch_pull_pushes(
     else:
         return pushes, False
     return pushes, all(newer.before == older.after for newer, older in pairwise(pushes))
+
+
+def fetch_first_pushes(
+    reader: ReviewReader, pull: PullRequest, commits: Sequence[ProviderCommit], oldest: Push
+) -> list[Push]:
+    """Return the pushes that put a pull request's commits on another branch, before its own had them.
+
+    Args:
+        oldest: the first push to the pull request's branch.
+    """
+    parents = {row.id: row.parents for row in commits}
+    log = dropwhile(lambda push: push.at > pull.merged_at, reader.fetch_pushes())
+    recent = takewhile(lambda push: push != oldest, log)
+    pushed: set[str] = set()
+    first = []
+    for push in reversed([*recent, oldest, *islice(log, _MAX_EARLIER_PUSHES)]):
+        if push.after not in parents or push.after in pushed:
+            continue
+        if push.branch not in {pull.source_branch, pull.target_branch}:
+            first.append(push)
+        pushed |= find_ancestors(push.after, parents)
+    return first
+
+
+def find_ancestors(commit: str, parents: Mapping[str, Sequence[str]]) -> set[str]:
+    """Return the commit and its ancestors, as far as ``parents`` has them."""
+    ancestors, queue = set(), [commit]
+    while queue:
+        if (pk := queue.pop()) in parents and pk not in ancestors:
+            ancestors.add(pk)
+            queue += parents[pk]
+    return ancestors
 
 
 def fetch_descendants(reader: ReviewReader, commit: str, branch: str) -> list[str]:

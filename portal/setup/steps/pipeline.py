@@ -46,7 +46,7 @@ from portal.setup.state import SetupState
 from portal.setup.step import OneTimeResult, SetupStep, StepProgress
 
 _CI_ROLE: Final = "ci"
-_BUILD_FILES: Final = ("Dockerfile", "deploy.sh")
+_BUILD_FILES: Final = ("Dockerfile", "build.sh", "deploy.sh")
 _TOKEN_LIFETIME: Final = timedelta(days=90)
 
 
@@ -81,7 +81,7 @@ class PipelineForm(forms.Form):
         label="Folders in a monorepo",
         required=False,
         help_text="Such as services/api, libs. Commits to other folders then add no authors. The pipeline "
-        "file, Dockerfile and deploy.sh always count. Leave empty for the whole repository.",
+        "file, Dockerfile, build.sh and deploy.sh always count. Leave empty for the whole repository.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     build_store = forms.CharField(

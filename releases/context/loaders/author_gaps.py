@@ -15,7 +15,10 @@ def find_author_gaps(context: "ChangeContext") -> Iterator[str]:
     if not counts_author_gaps(context):
         return
     for record in context.models.unvouched:
-        yield f"{record} has no voucher, and a name in its registry proves nothing"
+        yield (
+            f"{record} has no voucher from a person or from a job with known authors, and a name "
+            "in its registry proves nothing"
+        )
     if gap := context.values_history.gap:
         yield gap
     for version in context.history.contradicted:

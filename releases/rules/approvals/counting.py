@@ -50,7 +50,12 @@ def count_approvals(
     members = people.get_members(rules)
     approvers = find_approvers(members, rules, excluded, current, context.at)
     scopes = find_rule_scopes(context, gates, requirement, approvers)
-    review = approvers.start_review(policy, scopes, needs_two_people=gates.needs_two_people)
+    review = approvers.start_review(
+        policy,
+        scopes,
+        needs_two_people=gates.needs_two_people,
+        has_author_gaps=gates.needs_two_people and bool(people.author_gaps),
+    )
     valid = [
         row
         for row in current

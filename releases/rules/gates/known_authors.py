@@ -19,7 +19,7 @@ _VOUCH_HINT: Final = "The person or job that produced the version can vouch for 
 def check_known_authors(context: ChangeContext, policy: Policy) -> GateFinding:
     """Return the result before exemptions. ``resolve_unknown_authors`` completes it."""
     authors = _get_authors(context)
-    outcome = _get_outcome(policy, authors)
+    outcome = _get_outcome(policy, authors, has_writers=bool(context.people.provider.writers))
     finding = GateFinding(KNOWN_AUTHORS_GATE, None, outcome, None, code=Blocker.UNKNOWN_AUTHOR)
     return finding.with_params(has_agent_commits=True) if authors.agent_commits else finding
 
@@ -87,8 +87,8 @@ def _describe_unknown(authors: ReleaseAuthors, *, needs_two_people: bool) -> str
     return f"Some authors are unknown: {_list_unknown(authors)}. {effect}."
 
 
-def _get_outcome(policy: Policy, authors: ReleaseAuthors) -> GateOutcome:
-    if not authors.unknown and not authors.known:
+def _get_outcome(policy: Policy, authors: ReleaseAuthors, *, has_writers: bool) -> GateOutcome:
+    if not (authors.unknown or authors.known or has_writers):
         return GateOutcome.not_applicable("This change adds no commit by a person.")
     if not authors.unknown:
         since = " since the repository's starting commit" if authors.has_former_authors else ""

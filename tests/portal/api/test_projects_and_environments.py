@@ -100,6 +100,13 @@ def test_unprotected_production_environment_is_created_with_a_warning(world, fie
     assert ["europe is not protected" in text for text in created["warnings"]] == [True] * is_warned
 
 
+def test_unprotected_environment_becomes_production_with_a_warning(world):
+    client = world.as_("oskar")
+    client.post(world.at("environments/"), {"name": "europe", "tier": "staging"})
+    updated = client.patch(world.at("environments/europe/"), {"tier": "production"}).json()
+    assert ["europe is not protected" in text for text in updated["warnings"]] == [True]
+
+
 def test_duplicate_environment_name_or_position_returns_409(world):
     for body in [
         {"name": "staging", "tier": "staging"},

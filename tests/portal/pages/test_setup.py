@@ -433,7 +433,7 @@ def test_source_paths_include_the_pipeline_file_dockerfile_and_deploy_script(set
     set_up("pipeline", system="shell", source_paths="services/api/, libs")
 
     project = Project.objects.get(slug="orders")
-    assert project.pipeline_files == ["Dockerfile", "deploy.sh", "release.sh"]
+    assert project.pipeline_files == ["Dockerfile", "build.sh", "deploy.sh", "release.sh"]
     assert project.source_paths == {"*": sorted([*project.pipeline_files, "libs", "services/api"])}
 
 

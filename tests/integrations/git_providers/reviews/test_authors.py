@@ -102,6 +102,22 @@ def test_unlinked_pusher_does_not_block_a_strict_policy(db, fake_api):
     assert team.approve(request, team.cai) == "queued"
 
 
+def test_unlinked_pusher_does_not_block_a_strict_rule_with_one_member(db, fake_api):
+    rule = {"name": "release", "roles": ["release-manager"], "required": 1}
+    strict = {"separation_of_duties": {"unknown_authors": "block"}, "approvals": [rule]}
+    team = DeliveryTeam(3, "small-team", **strict)
+    git = FakeHistory("github", fake_api)
+    team.connect(git.address, git.kind)
+    commit = git.push_as("stranger", "src/a")
+    listed = {"id": commit, "title": "Change", "authors": [author("ben")]}
+
+    request = team.check(commit, commits=[listed])
+
+    assert team.approve(request, team.cai) == "awaiting_approval"
+    assert team.endorse(request, team.ben) == "awaiting_approval"
+    assert team.approve(request, team.ann) == "queued"
+
+
 def test_push_that_the_provider_does_not_show_needs_two_people(team, git):
     commit = git.push("src/a")
     request = team.check(commit)

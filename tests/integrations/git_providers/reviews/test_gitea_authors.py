@@ -24,7 +24,7 @@ def release(db, secrets, git, tmp_path):
     team.connect(git.url, "gitea", secret="gitea")
     git.git(tmp_path, "clone", git.url, clone.name)
 
-    def release(branch="main"):
+    def release(branch="main", *, has_gap=False):
         head, base = git.wait_for_log(git.get_head(branch)), team.heads.get("api")
         git.git(clone, "fetch")
         log = git.git(clone, "log", "--format=%H %ae %ce", f"{base}..{head}" if base else head)
@@ -39,7 +39,8 @@ def release(db, secrets, git, tmp_path):
         ]
         # The repository's first commit is from before the project.
         request = team.check(head, commits=commits if base else commits[:-1], other_commits=[])
-        assert not needs_two_people(request), request.gate_results.last().message
+        assert needs_two_people(request) == has_gap, request.gate_results.last().message
+        assert "no commit by a person" not in team.read(request, team.ann)
         return get_authors(team, team.ship(request))
 
     git.commit("ben", author=ANN, committer=ANN)
@@ -94,3 +95,28 @@ def test_local_merges_and_other_branches_have_their_pushers(git, release, tmp_pa
 
     git.commit("ben", new_branch="hotfix", author=ANN, committer=ANN)
     assert release("hotfix") == {"ann", "ben"}
+
+
+def test_pushes_before_the_pull_request_count_or_need_two_people(git, release):
+    def squash(head):
+        pull = git.users["ann"].call("POST", f"{git.api}/pulls", title="A", base="main", head=head)
+        git.merge("ann", pull["number"])
+
+    git.wait_for_log(git.commit("ben", new_branch="lower", author=ANN, committer=ANN))
+    git.wait_for_log(git.commit("ann", branch="lower", new_branch="upper"))
+    squash("upper")
+    assert release() == {"ann", "ben"}
+
+    # Someone who only builds on the branch wrote none of it.
+    git.wait_for_log(git.commit("ann", new_branch="feature"))
+    git.users["ben"].call(
+        "POST", f"{git.api}/branches", new_branch_name="copy", old_branch_name="feature"
+    )
+    squash("feature")
+    assert release() == {"ann"}
+
+    fork = git.users["ann"].call("POST", f"{git.api}/forks", name=git.name)["full_name"]
+    file = {"content": "YQ==", "branch": "main", "new_branch": "forked"}
+    git.users["ann"].call("POST", f"/repos/{fork}/contents/forked.txt", **file)
+    squash("ann:forked")
+    assert release(has_gap=True) == {"ann"}
