@@ -146,12 +146,12 @@ class ReviewProgress:
         return frozenset(
             person
             for person in self.endorsers - self.reviewers
-            if self.needs_two_people or any(person not in group for group in groups)
+            if self._needs_extra_person or any(person not in group for group in groups)
         )
 
     def get_sole_authors(self) -> frozenset[int]:
         """Return the authors and their delegates who have nothing but their own work to review."""
-        if self.needs_two_people or self.substitutes:
+        if self._needs_extra_person or self.substitutes:
             return frozenset()
         found: set[int] = set()
         for author in self._authors_in_own_rules:
@@ -338,6 +338,11 @@ class ReviewProgress:
             for author in self._authors_in_own_rules
             if self.authors[author] & approvers or author in self.understaffed
         ]
+
+    @property
+    def _needs_extra_person(self) -> bool:
+        """Whether an unknown author asks for more people than the rules do."""
+        return self.needs_two_people and sum(rule.required for rule in self.rules) == 1
 
     @property
     def _two_people(self) -> Rules:

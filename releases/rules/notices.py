@@ -50,7 +50,7 @@ def find_notices(
 
 def _find_absent_approvers(at: datetime, count: ApprovalCount) -> Iterator[Reason]:
     approvers, review = count.approvers, count.review
-    if approvers is None or review.quorum.met:
+    if approvers is None or review.quorum.met or not review.check_feasibility():
         return
     starts = (start for spans in approvers.away.values() for start, _ in spans)
     for time in sorted({max(start, at) for start in starts if start < at + ABSENCE_WARNING_PERIOD}):

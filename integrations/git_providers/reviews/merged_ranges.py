@@ -67,8 +67,7 @@ def _build_range(
         ]
         is_final = lookup.is_final and lookup.base == source.base
         return MergedRange(_get_problem(lookup), merges, None if is_final else wanted)
-    problem = ReviewProblem.PROVIDER_ERROR if repository.trouble else ReviewProblem.PENDING
-    return MergedRange(problem, lookup=wanted)
+    return MergedRange(ReviewProblem.PENDING, lookup=wanted)
 
 
 def _get_problem(lookup: ReviewLookup) -> ReviewProblem | None:

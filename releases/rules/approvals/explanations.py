@@ -42,12 +42,12 @@ def find_missing_approvals(
         if progress.missing:
             given, required = review.counts[rule.name]
             template = "{title}: {given} of {required} approvals."
-            if review.needs_two_people:
+            if review.lacks_second_person:
                 template += " An author is unknown, so two people must review."
             elif review.accepts_substitutes(rule):
                 template += " Its members wrote this part, so one more person must approve."
             elif required > rule.required:
-                template += " Authors cannot be the only approvers of their own commits."
+                template += " Authors cannot be the only approvers of their own work."
             yield ApprovalNeed.MISSING_APPROVALS(
                 template,
                 needs_two_people=review.needs_two_people,

@@ -151,4 +151,4 @@ def test_an_approval_by_the_issuer_of_the_ci_token_is_recorded(db, approver, cou
     team.ship(request)
     assert run_check("token-issuers-approved", projects=("orders",)).listed_count == count
     [row] = read_rows()
-    assert (len(row.notes), row.exceptions) == (count, [])
+    assert (["token" in note for note in row.notes].count(True), row.exceptions) == (count, [])

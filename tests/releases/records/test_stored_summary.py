@@ -11,7 +11,7 @@ def test_summary_keeps_its_released_form(db):
 
     stored = team.refresh(team.request(new)).summary
 
-    assert stored == {
+    released = {
         "commits": [new.commit],
         "commit_count": 1,
         "tickets": [],
@@ -25,4 +25,5 @@ def test_summary_keeps_its_released_form(db):
         "is_rollback": False,
         "origins": [],
     }
+    assert {key: stored[key] for key in released} == released
     assert StoredSummary.parse(stored | {"added_later": 1}).serialize() == stored

@@ -108,7 +108,7 @@ def test_unlinked_pusher_does_not_block_a_strict_rule_with_one_member(db, fake_a
     team = DeliveryTeam(3, "small-team", **strict)
     git = FakeHistory("github", fake_api)
     team.connect(git.address, git.kind)
-    commit = git.push_as("stranger", "src/a")
+    commit = git.push_as("stranger", "src/a", email="ben@example.com")
     listed = {"id": commit, "title": "Change", "authors": [author("ben")]}
 
     request = team.check(commit, commits=[listed])
@@ -199,8 +199,11 @@ def test_reporting_another_repository_does_not_avoid_the_connected_one(team, git
     assert "ben" in get_authors(team, request)
 
 
-def test_silent_provider_costs_a_second_person_after_two_minutes(team, git):
+@pytest.mark.parametrize("error", ["", "The request timed out."])
+def test_silent_provider_costs_a_second_person_after_two_minutes(team, git, error):
+    team.project.repositories.update(trouble=error)
     request = team.request(team.register(git.push_as("ben", "src/a")))
+    assert request.state == "checking"
     assert request.check_again_at < timezone.now() + timedelta(minutes=2, seconds=1)
 
     earlier = timezone.now() - timedelta(minutes=2)

@@ -14,10 +14,13 @@ def test_author_of_another_reviewed_part_approves_a_matching_rule_alone(db, fake
     team.ship(team.request(team.register(BASE), team.register(BASE, "schema")))
     git = FakeHistory("github", fake_api)
     team.connect(git.address, git.kind)
-    by_ann = team.register(git.merge())
-    commit = git.merge()
+    team.project.source_paths = {"api": ["src"], "schema": ["db"]}
+    team.project.save()
+    by_ann = team.register(git.merge(), paths=["src"])
+    commit = git.merge(directory="db", pull={"opener": "cai"}, email="cai@example.com")
     commits = [{"id": commit, "title": "Change", "authors": [author("cai")]}]
-    request = team.sync(team.request(by_ann, team.register(commit, "schema", commits=commits)))
+    by_cai = team.register(commit, "schema", commits=commits, paths=["db"])
+    request = team.sync(team.request(by_ann, by_cai))
     assert (get_rules(request), request.waiting_for) == (["owner"], [team.ann.pk])
     assert team.approve(request, team.ann) == "queued"
     result = ChangeRecord.objects.get(pk=team.ship(request).pk).result

@@ -232,3 +232,16 @@ def test_only_owner_of_a_path_approves_it_beside_their_own_commit(path, people):
 
     assert states == [*["awaiting_approval"] * (people - 1), "queued"]
     assert team.ship(request).record.result["independent"] == "yes"
+
+
+def test_unknown_author_does_not_ask_an_author_if_the_rules_need_two_others():
+    team = MixedTeam(approvals=[ENGINEERING, DATABASE])
+    team.deploy(team.change("README"))
+    commits = [commit("ben", "migrations/1.sql"), commit("stranger", "app.py")]
+    image = team.change("migrations/1.sql", "app.py", commits=commits, commit=commits[0]["id"])
+
+    request = team.request(image)
+
+    assert needs_two_people(request)
+    assert team.ben.pk not in request.waiting_for
+    assert team.approve(request, team.otto, team.cai) == "queued"
