@@ -59,6 +59,10 @@ def is_vouched_name(author: object) -> bool:
     return isinstance(author, Mapping) and VOUCHED_KEY in author
 
 
+def mark_as_vouched(author: Mapping[str, str]) -> dict[str, str]:
+    return {**author, VOUCHED_KEY: "true"}
+
+
 def validate_authors(value: Any) -> tuple[list[dict[str, str]], FieldErrors]:
     """Return the normalized, deduplicated authors and any validation errors."""
     if not isinstance(value, Sequence) or isinstance(value, str | bytes):

@@ -9,7 +9,7 @@ from audit.recording.record import record
 from catalog.access.issuers import get_responsible_user
 from catalog.artifacts.authors import (
     BEFORE_STARTING_COMMIT_KEY,
-    VOUCHED_KEY,
+    mark_as_vouched,
     merge_authors,
     validate_authors,
 )
@@ -105,7 +105,7 @@ def _add_job(voucher: Voucher, source: JobSource, by: User) -> None:
     earlier = [row | {BEFORE_STARTING_COMMIT_KEY: "true"} for row in lists["earlier_authors"]]
     voucher.authors = merge_authors(lists["authors"], [*starters, *earlier])
     if voucher.vouched_by.is_person:  # the issuer's claim, which must not alter a change record
-        voucher.authors = [{**author, VOUCHED_KEY: "true"} for author in voucher.authors]
+        voucher.authors = [mark_as_vouched(author) for author in voucher.authors]
     else:
         voucher.problem = _explain_unknown_authors(source, by)
 

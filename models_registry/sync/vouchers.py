@@ -3,7 +3,7 @@
 from django.db.models import Q
 
 from catalog.artifacts.author_statements import add_stated_authors
-from catalog.artifacts.authors import VOUCHED_KEY
+from catalog.artifacts.authors import mark_as_vouched
 from catalog.db.locking import lock_row
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from models_registry.models import ModelVersion, Voucher
@@ -54,4 +54,4 @@ def _update_version(row: ModelVersion, vouchers: list[Voucher]) -> None:
 def _mark_registry_names(
     authors: list[dict[str, str]], names: list[dict[str, str]]
 ) -> list[dict[str, str]]:
-    return [author | {VOUCHED_KEY: "true"} if author in names else author for author in authors]
+    return [mark_as_vouched(author) if author in names else author for author in authors]

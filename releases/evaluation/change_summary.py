@@ -1,11 +1,13 @@
 """What an evaluation stores for the request's record; see ``releases.records.writing``."""
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, Final
 
 from catalog.artifacts.author_accounts import get_identity_keys, needs_account
-from catalog.artifacts.authors import is_vouched_name
+from catalog.artifacts.author_statements import get_declarers
+from catalog.artifacts.authors import is_vouched_name, mark_as_vouched
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
 from releases.contents.change_history import SCRIPTS, is_mlflow_user
@@ -59,6 +61,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
             is_mlflow_user(row.author) and not is_vouched_name(row.author)
             for row in context.history.credits
         ),
+        vouched_names=list(_find_vouched_names(context, versions)),
         lookups=provider.lookups,
         has_earlier_rules=context.people.has_earlier_rules,
     ).serialize()
@@ -73,6 +76,22 @@ def _list_commits(context: ChangeContext) -> dict[str, str]:
         if writer.part == SCRIPTS:
             commits.setdefault(writer.merge.commit, "")
     return commits
+
+
+def _find_vouched_names(
+    context: ChangeContext, versions: Sequence[ArtifactVersion]
+) -> Iterator[list[int]]:
+    """Leave out the names that an unconfirmed job reported. They are one person's claim."""
+    credited = defaultdict(list)
+    for credit in context.history.credits:
+        for pk in credit.version_ids if is_vouched_name(credit.author) else ():
+            credited[pk].append(credit.author)
+    for version in (row for row in versions if row.pk in credited):
+        for position, author in enumerate(version.authors):
+            if mark_as_vouched(author) in credited[version.pk] and not get_declarers(
+                version, position
+            ):
+                yield [version.pk, position]
 
 
 def _get_author_source(context: ChangeContext) -> str:

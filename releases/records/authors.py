@@ -91,6 +91,21 @@ def list_skipped_authors(
     return [*unnamed, *(identify(author, {}) for author in earlier)]
 
 
+def list_vouched_names(
+    summary: StoredSummary, versions: Mapping[int, ArtifactVersion], accounts: Accounts
+) -> list[Party]:
+    """Return the registry's names that the evaluation matched to no account, and that need none."""
+    if summary.is_rollback:
+        return []
+    names = [versions[pk].authors[position] for pk, position in summary.vouched_names]
+    parties = [
+        identify(name, {})
+        for name in names
+        if identify(name, accounts).get("user") not in summary.authors
+    ]
+    return list({_get_key(party): party for party in parties if party}.values())
+
+
 def list_lookups(
     record: ChangeRecord, authorship: Authorship, versions: Sequence[ArtifactVersion]
 ) -> Iterator[CommitLookup]:

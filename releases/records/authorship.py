@@ -36,6 +36,7 @@ class Authorship(TypedDict):
         required: the number of approvals that the policy asked for.
         is_reviewed: whether every commit passed the code review gate.
         author_source, mergers, has_unvouched_model: see ``StoredSummary``. Records before 0.7.0 lack them.
+        vouched_names: the registry's names on vouched versions. Each is an author once a person has it.
     """
 
     authors: list[Party]
@@ -53,6 +54,7 @@ class Authorship(TypedDict):
     author_source: NotRequired[str]
     mergers: NotRequired[list[int]]
     has_unvouched_model: NotRequired[bool]
+    vouched_names: NotRequired[list[Party]]
     statements: NotRequired[list[AuthorStatement]]
 
 
@@ -75,7 +77,11 @@ def get_user_ids(parties: Iterable[Party]) -> set[int]:
 
 
 def iter_parties(authorship: Authorship) -> Iterator[Party]:
-    yield from (*authorship["authors"], *authorship["skipped"])
+    yield from (
+        *authorship["authors"],
+        *authorship["skipped"],
+        *authorship.get("vouched_names", ()),
+    )
     yield from (row["author"] for row in authorship.get("statements", ()))
     for origin in authorship["origins"]:
         yield from (*origin["writers"], *origin["merged_by"])

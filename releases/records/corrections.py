@@ -129,7 +129,16 @@ def _link(authorship: Authorship, accounts: Accounts) -> Authorship:
     for party in iter_parties(authorship):
         if "user" in (account := identify(party.get("identity", {}), accounts)):
             party.update(account)
+    _count_linked_names(authorship)
     return authorship
+
+
+def _count_linked_names(authorship: Authorship) -> None:
+    """A registry's name becomes an author when it is linked to a person."""
+    names = authorship.get("vouched_names", [])
+    for party in [row for row in names if "user" in row and not row["is_bot"]]:
+        names.remove(party)
+        authorship["authors"].append({**party, "own_commits": []})
 
 
 def _build_correction(

@@ -33,6 +33,7 @@ from releases.records.authors import (
     list_authors,
     list_lookups,
     list_skipped_authors,
+    list_vouched_names,
     load_accounts,
     load_versions,
 )
@@ -132,6 +133,7 @@ def _build(
             "author_source": summary.author_source,
             "mergers": summary.mergers,
             "has_unvouched_model": summary.has_unvouched_model,
+            "vouched_names": list_vouched_names(summary, all_versions, accounts),
         }
         record = ChangeRecord(
             change_request=request,

@@ -7,6 +7,7 @@ from django.utils import timezone
 
 from assurance.derived_tables import CHANGE_FACTS
 from catalog.models import ArtifactVersion, Identity
+from models_registry.actions.vouch import vouch_for_version
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import save_model_card
 from releases.approvals.duties.involvement import find_model_authors
@@ -55,8 +56,11 @@ def test_vouching_after_the_deployment_ends_the_review_only_from_then_on(bank):
     assert find_model_exceptions() == []
 
 
+@pytest.mark.parametrize("is_vouched", [False, True])
 @pytest.mark.parametrize("trainer", ["viktor", "tom"])
-def test_linking_the_trainer_later_is_a_dated_correction(bank, trainer):
+def test_linking_the_trainer_later_is_a_dated_correction(bank, trainer, is_vouched):
+    if is_vouched:
+        vouch_for_version(bank.version(1).model_version, by=person("dana"))
     review_and_validate(bank)
     bank.deploy(1)
     entry = get_entry(bank)

@@ -24,6 +24,14 @@ def test_summary_keeps_its_released_form(db):
         "has_values_commits": False,
         "is_rollback": False,
         "origins": [],
+        "further_commits": [],
+        "provider_commits": [],
+        "mergers": [],
+        "author_source": "commit_addresses",
+        "has_unvouched_model": False,
+        "vouched_names": [],
+        "lookups": [],
+        "has_earlier_rules": False,
     }
     assert {key: stored[key] for key in released} == released
     assert StoredSummary.parse(stored | {"added_later": 1}).serialize() == stored

@@ -1,0 +1,76 @@
+"""What is discovered about a vouched version after its deployment, and what one person cannot change."""
+
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from catalog.actions.add_identity import add_identity
+from catalog.actions.issue_token import issue_token
+from catalog.models import IdentityClaim, User, get_system_user
+from tests.assurance.change_report.report import read_rows
+from tests.models_registry.vouchers.scenario import TrainingTeam
+from tests.releases.team import author
+from tests.support.api_clients import TokenClient
+
+pytestmark = pytest.mark.django_db
+
+
+@pytest.fixture
+def team(anna):
+    return TrainingTeam(anna)
+
+
+def deploy(team):
+    """Rita approves alone."""
+    request = team.request_automatically()
+    assert team.approve(request, team.rita) == "queued"
+    return team.ship(request)
+
+
+def read_result():
+    [row] = read_rows()
+    authors = {person.username for person in row.authors}
+    return row.independent, authors, [exception.code for exception in row.exceptions]
+
+
+def vouch_with_unconfirmed_token(team, version, issuer, *authors):
+    _, token = issue_token(
+        team.ci, name=f"job-{issuer.username}", scopes=["read", "artifacts"],
+        by=User.objects.get(pk=issuer.pk), expires_at=timezone.now() + timedelta(days=1),
+    )  # fmt: skip
+    body = {"source": {"authors": [author(name) for name in authors]}}
+    response = TokenClient(token).post(f"/api/v1/model-versions/{version.pk}/vouchers/", body)
+    assert response.json()["vouched_by"] == issuer.username
+
+
+@pytest.mark.parametrize(("kind", "name"), [("mlflow", "RK"), ("email", "rk@home.example")])
+def test_linking_a_registry_name_corrects_the_record(team, kind, name):
+    team.vouch(team.train(name), team.mei)
+    deploy(team)
+    assert read_result() == ("yes", {"mei"}, [])
+    assert "unknown" not in " ".join(read_rows()[0].notes)
+
+    add_identity(team.rita, kind=kind, value=name, by=get_system_user())
+
+    assert read_result() == ("no", {"mei", "rita"}, ["self_approved"])
+    [correction] = read_rows()[0].corrections
+    assert "linked to an account. Independent changed from yes to no" in correction
+
+
+def test_claim_or_link_to_a_service_account_corrects_nothing(team):
+    team.vouch(team.train("airflow"), team.mei)
+    deploy(team)
+    IdentityClaim.objects.create(user=team.rita, kind="mlflow", value="airflow")
+    assert read_result() == ("yes", {"mei"}, [])
+    team.link(team.ci, "airflow")
+    assert read_result() == ("yes", {"mei"}, [])
+    assert not read_rows()[0].corrections
+
+
+def test_linking_an_address_that_an_unconfirmed_job_reported_corrects_nothing(anna):
+    team = TrainingTeam(anna, roles=[("ben", "project-admin")])
+    vouch_with_unconfirmed_token(team, team.train(), team.ben, "rk@home.example")
+    deploy(team)
+    add_identity(team.rita, kind="email", value="rk@home.example", by=get_system_user())
+    assert read_result() == ("yes", {"ben"}, [])
