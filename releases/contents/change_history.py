@@ -9,7 +9,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final, TypeAlias
 
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MLFLOW, has_own_name
+from catalog.artifacts.authors import (
+    BEFORE_STARTING_COMMIT_KEY,
+    MLFLOW,
+    has_own_name,
+    mark_as_vouched,
+)
 from catalog.artifacts.commits import get_commit_people
 from catalog.artifacts.identity import SameContent, find_same_content, shares_digest
 from catalog.models import ArtifactKind, ArtifactVersion, Environment
@@ -165,6 +170,7 @@ def find_change_history(
     items = [(step.to.artifact_id, row) for step, row in whole]
     items = [(part, row) for part, row in items if part not in approved]
     credited = [*_credit_whole(items), *credit_included_versions(unapproved, environment_id)]
+    credited = _cover_replaced_prompts(credited, changed, unapproved)
     # CI's report for a digest makes up for an earlier one without authors. A claim does not.
     covered = _find_covered_versions(unapproved) | {
         row.pk
@@ -188,6 +194,30 @@ def find_change_history(
         whole=[*items, *repeated_items],
         returning=disputed,
     )
+
+
+def _cover_replaced_prompts(
+    credited: Sequence[AuthorCredit],
+    steps: Sequence[VersionChange],
+    rows: Sequence[IncludedVersion],
+) -> list[AuthorCredit]:
+    """A prompt's voucher covers its whole text, so skipped versions without a commit need no known author.
+
+    Their authors are still excluded, because the new text is usually an edit of theirs.
+    """
+    prompts = [step.to for step in steps if step.to.artifact.kind == ArtifactKind.PROMPT]
+    vouched = {version.artifact_id for version in prompts if version.is_vouched_for}
+    replaced = {
+        row.node.pk for row in rows if row.node.artifact_id in vouched and not row.node.commit
+    }
+    replaced.difference_update(version.pk for version in prompts)
+    covered = []
+    for credit in credited:
+        if credit.version_ids[0] not in replaced or isinstance(credit.author, int):
+            covered.append(credit)
+        elif credit.author is not None:
+            covered.append(replace(credit, author=mark_as_vouched(credit.author)))
+    return covered
 
 
 def _find_original_builds(

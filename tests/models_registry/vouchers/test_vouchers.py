@@ -289,6 +289,24 @@ def test_llm_preset_follows_the_rule_for_prompts(anna, is_vouched_for):
     assert state == ("queued" if is_vouched_for else "awaiting_approval")
 
 
+@pytest.mark.parametrize("is_vouched_for", [True, False])
+def test_vouched_prompt_needs_no_voucher_for_the_versions_that_it_replaces(anna, is_vouched_for):
+    team = TrainingTeam(anna, preset="llm-application", gates=[], roles=[("ann", "data-scientist")])
+    for text in ("Answer.", "Answer briefly.", "Answer kindly.", "Answer in French."):
+        anna.prompt("churn-prompt", text)
+    team.registry.sync()
+    deployed, edited, _, newest = (team.registry.version("churn-prompt", n) for n in range(1, 5))
+    team.vouch(deployed, team.mei)
+    team.ship(team.request(deployed.artifact_version))
+    team.vouch(edited, User.objects.get(pk=team.ann.pk))
+    if is_vouched_for:
+        team.vouch(newest, team.mei)
+    request = team.request(newest.artifact_version)
+    assert counts_as_author(team.ann, request)
+    assert team.approve(request, team.ben) == ("queued" if is_vouched_for else "awaiting_approval")
+    assert team.get_independence(request) == "yes"
+
+
 @pytest.mark.parametrize("former", list_former_documents("llm-application"))
 def test_unedited_llm_policy_is_offered_the_update(former):
     assert get_preset_update(former) == get_policy_presets()["llm-application"]["document"]
