@@ -22,7 +22,8 @@ def build_corrected_on_sql(number: str, version_id: str, users: str) -> str:
     return f"""(SELECT to_char(min(correction.recorded_at) AT TIME ZONE 'UTC', 'YYYY-MM-DD')
     FROM releases_recordcorrection correction, jsonb_array_elements(correction.authorship -> 'authors') party
     WHERE correction.record_id = {number} AND {users} @> (party -> 'user')
-        AND (SELECT lower(authors::text)::jsonb FROM catalog_artifactversion WHERE id = {version_id})
-            @> jsonb_build_array(party -> 'identity')
+        AND (party -> 'vouched_for' = to_jsonb({version_id})
+            OR (SELECT lower(authors::text)::jsonb FROM catalog_artifactversion WHERE id = {version_id})
+                @> jsonb_build_array(party -> 'identity'))
     HAVING max(correction.position) = (
         SELECT max(position) FROM releases_recordcorrection WHERE record_id = {number}))"""

@@ -6,7 +6,7 @@ confirmed, so that one person cannot turn an honest approval into a self-approva
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import combinations
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from django.utils import timezone
 
@@ -16,6 +16,8 @@ from catalog.models import ArtifactVersion, User
 
 Declarer: TypeAlias = list[int]
 """The ID of the person who named an author, followed by those whose delegate they were."""
+ADMITTED_KEY: Final = "admitted"
+"""Beside the positions in ``author_statements``: the IDs of the people who vouched in person."""
 
 
 def add_stated_authors(
@@ -41,6 +43,19 @@ def add_stated_authors(
 def _get_declarer(version: ArtifactVersion, person: User) -> Declarer:
     delegations = load_delegations(version.artifact.project_id)
     return [person.pk, *sorted(delegations.principals_of(person.pk, timezone.now()))]
+
+
+def add_admission(version: ArtifactVersion, person: User) -> None:
+    """Note on the locked version that the person says they produced it. That needs no confirmation."""
+    version.author_statements[ADMITTED_KEY] = sorted({*get_admitted_ids(version), person.pk})
+
+
+def get_admitted_ids(version: ArtifactVersion) -> list[int]:
+    return list(version.author_statements.get(ADMITTED_KEY, ()))
+
+
+def get_stated_positions(version: ArtifactVersion) -> list[int]:
+    return sorted(int(key) for key in version.author_statements if key != ADMITTED_KEY)
 
 
 def get_declarers(version: ArtifactVersion, position: int) -> list[Declarer]:

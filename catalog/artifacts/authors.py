@@ -63,6 +63,10 @@ def mark_as_vouched(author: Mapping[str, str]) -> dict[str, str]:
     return {**author, VOUCHED_KEY: "true"}
 
 
+def without_vouched_mark(author: Mapping[str, str]) -> dict[str, str]:
+    return {field: value for field, value in author.items() if field != VOUCHED_KEY}
+
+
 def validate_authors(value: Any) -> tuple[list[dict[str, str]], FieldErrors]:
     """Return the normalized, deduplicated authors and any validation errors."""
     if not isinstance(value, Sequence) or isinstance(value, str | bytes):

@@ -88,7 +88,7 @@ def vouch_for_version(
         number_of_authors=len(voucher.authors),
     )
     if version.artifact_version_id:
-        apply_vouchers(version)
+        apply_vouchers(version, admitted_by=by if by.is_person else None)
     return voucher, True
 
 

@@ -10,6 +10,7 @@ class Party(TypedDict, total=False):
         identity: the address or username of someone who had no account.
         commits: their commits; absent if those are not known one by one.
         own_commits: those that name them as the first author.
+        vouched_for: the ID of the version that they vouched for after the decision.
     """
 
     user: int
@@ -17,6 +18,7 @@ class Party(TypedDict, total=False):
     identity: dict[str, str]
     commits: list[str]
     own_commits: list[str]
+    vouched_for: int
 
 
 class Origin(TypedDict):

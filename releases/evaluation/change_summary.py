@@ -61,6 +61,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
             is_mlflow_user(row.author) and not is_vouched_name(row.author)
             for row in context.history.credits
         ),
+        vouchers={str(row.pk): row.vouched_by for row in versions if row.vouched_by},
         vouched_names=list(_find_vouched_names(context, versions)),
         lookups=provider.lookups,
         has_earlier_rules=context.people.has_earlier_rules,

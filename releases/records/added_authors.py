@@ -6,11 +6,16 @@ from typing import NamedTuple
 from catalog.artifacts.author_accounts import needs_account
 from catalog.artifacts.author_statements import (
     Declarer,
+    get_admitted_ids,
     get_declarer_ids,
     get_declarers,
     is_confirmed,
 )
-from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
+from catalog.artifacts.authors import (
+    BEFORE_STARTING_COMMIT_KEY,
+    is_vouched_name,
+    without_vouched_mark,
+)
 from catalog.models import ArtifactVersion
 from releases.contents.parties import Party
 from releases.models import ChangeRecord
@@ -34,8 +39,25 @@ def list_added_authors(
 ) -> Iterator[AddedAuthor]:
     for pk, count in zip(record.version_ids, record.author_counts, strict=True):
         for position, author in enumerate(versions[pk].authors[count:], start=count):
-            if needs_account(author) and BEFORE_STARTING_COMMIT_KEY not in author:
+            is_named = needs_account(author) or _is_named_by_job(author)
+            if is_named and BEFORE_STARTING_COMMIT_KEY not in author:
                 yield AddedAuthor(author, get_declarers(versions[pk], position))
+
+
+def _is_named_by_job(author: Mapping[str, str]) -> bool:
+    return is_vouched_name(author) and needs_account(without_vouched_mark(author))
+
+
+def add_admissions(authorship: Authorship, versions: Sequence[ArtifactVersion]) -> None:
+    """A person who vouches after the decision is an author by their own admission."""
+    if authorship["is_rollback"]:
+        return
+    for version in versions:
+        earlier = authorship.get("vouchers", {}).get(str(version.pk), ())
+        for pk in get_admitted_ids(version):
+            party: Party = {"user": pk, "vouched_for": version.pk}
+            if pk not in earlier and party not in authorship["authors"]:
+                authorship["authors"].append(party)
 
 
 def add_authors(authorship: Authorship, added: Sequence[AddedAuthor], accounts: Accounts) -> None:
@@ -52,13 +74,20 @@ def add_authors(authorship: Authorship, added: Sequence[AddedAuthor], accounts: 
             other for other, own in zip(added, parties, strict=True) if _is_listed(party, [own])
         ]
         declarers = [declarer for other in same for declarer in other.declarers]
-        if is_confirmed(declarers) or not all(other.declarers for other in same):
+        if _is_established(same):
             authorship["authors"].append({**party, "own_commits": []})
         else:
             statement: AuthorStatement = {"author": party, "by": get_declarer_ids(declarers)}
             statements.setdefault(str(party.get("user") or party["identity"]), statement)
     if statements or "statements" in authorship:
         authorship["statements"] = list(statements.values())
+
+
+def _is_established(rows: Sequence[AddedAuthor]) -> bool:
+    """An unconfirmed job's voucher confirms nothing, because one person can use a colleague's credential."""
+    direct = [row for row in rows if not is_vouched_name(row.author)]
+    declarers = [declarer for row in direct for declarer in row.declarers]
+    return is_confirmed(declarers) or not all(row.declarers for row in direct)
 
 
 def _is_listed(party: Party, authors: Sequence[Party]) -> bool:

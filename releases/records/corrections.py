@@ -8,12 +8,13 @@ from typing import Final
 from django.db import IntegrityError, transaction
 
 from catalog.artifacts.author_accounts import needs_account
+from catalog.artifacts.author_statements import ADMITTED_KEY
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.models import IdentityKind
 from common.db.raw_sql import fetch_with_custom_plan
 from releases.contents.code_reviews import CommitOrigin
 from releases.models import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
-from releases.records.added_authors import add_authors, list_added_authors
+from releases.records.added_authors import add_admissions, add_authors, list_added_authors
 from releases.records.authors import iter_commits, list_lookups, load_accounts, load_versions
 from releases.records.authorship import Accounts, Authorship, identify, iter_parties
 from releases.records.independence import build_assessment
@@ -28,9 +29,12 @@ MAY_BE_OUTDATED_SQL: Final = f"""(rec.identities IS NULL OR rec.identities <> '[
             OR EXISTS (SELECT FROM catalog_identity
                 WHERE kind IN {tuple(IdentityKind.values)} AND lower(value) = name ->> 0 OFFSET 0))
     OR EXISTS (SELECT FROM releases_recordcorrection WHERE record_id = rec.change_request_id OFFSET 0)
+    OR EXISTS (SELECT FROM catalog_artifactversion WHERE id = ANY(rec.version_ids)
+        AND NOT coalesce(rec.authorship -> 'vouchers' -> id::text, '[]')
+            @> (author_statements -> '{ADMITTED_KEY}') OFFSET 0)
     OR rec.author_counts <> ARRAY(SELECT jsonb_array_length(authors) FROM catalog_artifactversion
         WHERE id = ANY(rec.version_ids) ORDER BY id))"""  # noqa: S608 -- constants
-"""Whether the record ``rec`` is missing, or a linked identity or an added author could correct it."""
+"""Whether the record ``rec`` is missing, or a linked identity, added author or voucher could correct it."""
 
 _CANDIDATES_SQL: Final = f"""
 SELECT number, rec.change_request_id IS NULL
@@ -114,10 +118,12 @@ def _correct_authors(records: Sequence[ChangeRecord]) -> None:
             if authorship == before
             else CorrectionCause.IDENTITY_LINKED
         )
+        own_versions = [versions[pk] for pk in record.version_ids]
+        add_admissions(authorship, own_versions)
         add_authors(authorship, added[record.pk], accounts)
         if authorship != before:
             corrections.append(_build_correction(record, authorship, cause))
-            lookups += list_lookups(record, authorship, [versions[pk] for pk in record.version_ids])
+            lookups += list_lookups(record, authorship, own_versions)
     if corrections:
         with transaction.atomic():
             RecordCorrection.objects.bulk_create(corrections, ignore_conflicts=True)

@@ -42,7 +42,7 @@ from releases.model_review.cards.section import get_card_summary
 from releases.model_review.comparison.pages import compare_in_environment, is_comparable
 from releases.models import ChangeRequest, Evidence, Release
 from releases.quarantine.lookup import find_version_quarantines
-from releases.views.author_statements import list_statements
+from releases.views.author_statements import get_stated_authors, list_statements
 from releases.views.releases import ReleasePage, deployed_environments_subquery
 
 PAGE_SIZE = 25
@@ -153,9 +153,8 @@ class ConfirmAuthor(PageAction, ArtifactVersionPage):
     """``/artifact-versions/<id>/authors/confirm/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        version, position = self.version, self.request.POST.get("position", "")
-        authors = [version.authors[int(position)]] if position in version.author_statements else []
-        add_authors(version, authors=authors, by=self.caller)
+        authors = get_stated_authors(self.version, self.request.POST.get("position", ""))
+        add_authors(self.version, authors=authors, by=self.caller)
         return "Author confirmed."
 
     def get_success_url(self) -> str:

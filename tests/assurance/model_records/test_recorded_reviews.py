@@ -46,7 +46,7 @@ def test_removing_a_link_does_not_clear_an_exception(bank):
     ]
 
 
-def test_vouching_after_the_deployment_ends_the_review_only_from_then_on(bank):
+def test_issuers_voucher_after_the_deployment_ends_the_review_only_from_then_on(bank):
     review_and_validate(bank)
     bank.deploy(1)
     ArtifactVersion.objects.update(vouched_by=[person("viktor").pk])
@@ -54,6 +54,16 @@ def test_vouching_after_the_deployment_ends_the_review_only_from_then_on(bank):
     state = load_validation_results([version])[version.pk].get_state(timezone.now())
     assert (state, find_valid_reviews([version.pk])) == ("not_independent", {})
     assert find_model_exceptions() == []
+
+
+def test_reviewer_who_vouches_in_person_later_gets_a_dated_exception(bank):
+    review_and_validate(bank)
+    bank.deploy(1)
+    viktor = factories.member("viktor", bank.project, "data-scientist")
+    vouch_for_version(bank.version(1).model_version, by=viktor)
+    assert [text.partition(": ")[2] for text in find_model_exceptions()] == [
+        f"The {role} of {NAME} 1 was not independent." for role in ("validator", "card reviewer")
+    ]
 
 
 @pytest.mark.parametrize("is_vouched", [False, True])

@@ -8,6 +8,8 @@ from django.utils import timezone
 from catalog.actions.add_identity import add_identity
 from catalog.actions.issue_token import issue_token
 from catalog.models import IdentityClaim, User, get_system_user
+from releases.models import RecordCorrection
+from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import read_rows
 from tests.models_registry.vouchers.scenario import TrainingTeam
 from tests.releases.team import author
@@ -74,3 +76,49 @@ def test_linking_an_address_that_an_unconfirmed_job_reported_corrects_nothing(an
     deploy(team)
     add_identity(team.rita, kind="email", value="rk@home.example", by=get_system_user())
     assert read_result() == ("yes", {"ben"}, [])
+
+
+def test_voucher_after_the_deployment_is_an_admission(anna):
+    team = TrainingTeam(anna, roles=[("rita", "data-scientist")])
+    version = team.train()
+    team.vouch(version, team.mei)
+    deploy(team)
+    store()
+    assert not RecordCorrection.objects.exists()
+
+    team.vouch(version, User.objects.get(pk=team.rita.pk))
+    store()
+
+    assert RecordCorrection.objects.get().cause == "authors_added"
+    assert read_result() == ("no", {"mei", "rita"}, ["self_approved"])
+    assert RecordCorrection.objects.count() == 1
+    page = f"/artifact-versions/{version.artifact_version_id}/"
+    assert team.browser(team.mei).get(page).status_code == 200
+    response = team.browser(team.mei).post(f"{page}authors/confirm/", {"position": "admitted"})
+    assert response.status_code < 500
+
+
+def test_credential_that_the_approver_issued_admits_nothing(anna):
+    team = TrainingTeam(anna, roles=[("rita", "project-admin")])
+    version = team.train()
+    team.vouch(version, team.mei)
+    deploy(team)
+    vouch_with_unconfirmed_token(team, version, team.rita)
+    assert read_result() == ("yes", {"mei"}, [])
+
+
+def test_author_in_an_unconfirmed_jobs_voucher_counts_after_two_people_confirm(anna):
+    team = TrainingTeam(anna, roles=[("ben", "project-admin"), ("ann", "project-admin")])
+    version = team.train()
+    team.vouch(version, team.mei)
+    deploy(team)
+    for issuer in (team.ben, team.ann):
+        vouch_with_unconfirmed_token(team, version, issuer, "rita")
+    assert read_result() == ("yes", {"mei"}, [])
+    assert "Ben named Rita as an author" in " ".join(read_rows()[0].notes)
+
+    path = f"/artifact-versions/{version.artifact_version_id}/authors/confirm/"
+    team.browser(team.mei).post(path, {"position": "1"})
+    assert read_result() == ("yes", {"mei"}, [])
+    team.browser(team.ann).post(path, {"position": "2"})
+    assert read_result() == ("no", {"mei", "rita"}, ["self_approved"])

@@ -17,7 +17,7 @@ from models_registry import erasure
 from models_registry.models import ModelVersion, Voucher
 from releases.approvals.duties.involvement import find_model_authors
 from releases.contents.training_commits import find_reviewed_commit
-from releases.models import RecordCorrection
+from releases.models import ChangeRecord, RecordCorrection
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
 from releases.records.corrections import update_records
@@ -219,7 +219,7 @@ def test_unconfirmed_credential_counts_as_its_issuer(anna):
     assert counts_as_author(team.rita, team.request_automatically())
 
 
-def test_unconfirmed_credential_excludes_authors_but_cannot_alter_a_record(anna):
+def test_unconfirmed_credential_excludes_authors_but_only_adds_a_statement_to_a_record(anna):
     team = TrainingTeam(anna, roles=[("ben", "project-admin")])
     _, token = issue_token(
         team.ci, name="job", scopes=["read", "artifacts"], by=User.objects.get(pk=team.ben.pk),
@@ -233,7 +233,8 @@ def test_unconfirmed_credential_excludes_authors_but_cannot_alter_a_record(anna)
     assert team.ship(request).approvals.count() == 1
     assert client.post(path, {"source": {"authors": [author("rita")]}}).status_code == 201
     update_records([request.number])
-    assert not RecordCorrection.objects.exists()
+    statement = {"statements": [[team.rita.pk, team.ben.pk]]}
+    assert RecordCorrection.objects.get().result == ChangeRecord.objects.get().result | statement
 
 
 def test_pipeline_that_only_requests_a_version_does_not_vouch_for_it(team):
@@ -293,7 +294,7 @@ def test_llm_preset_follows_the_rule_for_prompts(anna, is_vouched_for):
 def test_vouched_prompt_needs_no_voucher_for_the_versions_that_it_replaces(anna, is_vouched_for):
     team = TrainingTeam(anna, preset="llm-application", gates=[], roles=[("ann", "data-scientist")])
     for text in ("Answer.", "Answer briefly.", "Answer kindly.", "Answer in French."):
-        anna.prompt("churn-prompt", text)
+        anna.prompt("churn-prompt", text, is_new=text == "Answer.")
     team.registry.sync()
     deployed, edited, _, newest = (team.registry.version("churn-prompt", n) for n in range(1, 5))
     team.vouch(deployed, team.mei)
