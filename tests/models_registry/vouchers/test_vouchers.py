@@ -22,7 +22,11 @@ from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
 from releases.records.corrections import update_records
 from tests import factories
-from tests.guarantees.inputs.responsibility import counts_as_author, shows_responsibility
+from tests.guarantees.inputs.responsibility import (
+    counts_as_author,
+    is_excluded,
+    shows_responsibility,
+)
 from tests.models_registry.vouchers.scenario import COMMIT, TrainingTeam
 from tests.releases.team import author
 from tests.support.api_clients import TokenClient
@@ -303,7 +307,7 @@ def test_vouched_prompt_needs_no_voucher_for_the_versions_that_it_replaces(anna,
     if is_vouched_for:
         team.vouch(newest, team.mei)
     request = team.request(newest.artifact_version)
-    assert counts_as_author(team.ann, request)
+    assert is_excluded(team.ann, request)
     assert team.approve(request, team.ben) == ("queued" if is_vouched_for else "awaiting_approval")
     assert team.get_independence(request) == "yes"
 
