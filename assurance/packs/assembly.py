@@ -33,6 +33,7 @@ from assurance.packs.printable_text import replace_unprintable_names
 from assurance.packs.progress import BuildProgress
 from assurance.packs.readme import render_pack_readme
 from assurance.packs.report import render_pack_report
+from assurance.packs.sample_models import load_model_facts
 from assurance.packs.samples import SampledChange, add_sample, get_sample_streams, select_samples
 from assurance.packs.scope import PackMode, PackScope
 from assurance.packs.scope_changes import list_scope_changes
@@ -195,6 +196,7 @@ class PackAssembler:
         streams = get_sample_streams(self.snapshot, sources, chosen, scope)
         diffs = add_manifest_diffs(archive, self.snapshot, chosen, log.size)
         rows = load_sample_rows(self.snapshot, statement, chosen)
+        model_facts = load_model_facts(self.snapshot, chosen, statement.people)
         samples = []
         for at, number in enumerate(chosen, 1):
             samples.append(
@@ -205,6 +207,7 @@ class PackAssembler:
                     rows[number],
                     streams[number],
                     diffs=diffs.get(number, {}),
+                    model_facts=model_facts.get(number, ()),
                 )
             )
             self.progress.at(at)

@@ -53,11 +53,12 @@ class SampledChange:
     omitted: Mapping[str, OmissionReason]
     """The attachments that are not in the pack, by digest."""
     report_row: ReportRow | None = None
+    model_facts: Sequence[tuple[str, str]] = ()
 
     @property
     def facts(self) -> Sequence[tuple[str, str]]:
-        """Labeled values from the change report."""
-        return describe_sample(self.report_row) if self.report_row else ()
+        """Labeled values from the change report, then about the change's models."""
+        return [*describe_sample(self.report_row), *self.model_facts] if self.report_row else ()
 
 
 def select_samples(numbers: Sequence[int], scope: PackScope, root: bytes) -> list[int]:
@@ -105,6 +106,7 @@ def add_sample(
     streams: Sequence[str],
     *,
     diffs: Mapping[str, str],
+    model_facts: Sequence[tuple[str, str]],
 ) -> SampledChange:
     """Add a change's files. ``diffs`` has the paths of its manifest diffs by statement digest."""
     label = f"CR-{report_row.change_request}"
@@ -130,7 +132,7 @@ def add_sample(
     omitted = {digest: find_omission_reason(snapshot, digest) for digest in missing}
     if omitted:
         archive.add(f"{base}/omitted_attachments.json", orjson.dumps(omitted))
-    sample = SampledChange(change, entries, disclosed, omitted, report_row)
+    sample = SampledChange(change, entries, disclosed, omitted, report_row, model_facts)
     archive.add(f"{base}/summary.txt", render_sample_summary(sample, diffs).encode())
     return sample
 

@@ -1,8 +1,14 @@
 """Released verifiers accept the changes whose authors come from a difference, a provider or a voucher."""
 
+from django.utils import timezone
+
 from catalog.actions.add_authors import add_authors
 from catalog.actions.decide_config_change import approve_config_change
+from models_registry.actions.vouch import vouch_for_version
+from tests import factories
 from tests.assurance.change_report.report import read_rows
+from tests.assurance.model_records.conftest import bank, cached_bank
+from tests.assurance.model_records.test_recorded_reviews import review_and_validate
 from tests.assurance.packs.pack_builder import assert_released_verifier_accepts
 from tests.assurance.packs.test_untampered_packs import assert_verified
 from tests.catalog.protection.test_delegate_consent import propose
@@ -15,13 +21,18 @@ from tests.models_registry.vouchers.scenario import TrainingTeam
 from tests.releases.approvals.authors.test_difference import ModelTeam, Monorepo, commit
 from tests.releases.team import Team, author
 
-__all__ = ["anna", "fake_api", "fake_mlflow"]
+__all__ = ["anna", "bank", "cached_bank", "fake_api", "fake_mlflow"]
 
 
 def assert_accepted(pack_builder, tmp_path, count):
     assert [(row.independent, row.exceptions) for row in read_rows()] == [("yes", [])] * count
     assert_verified(pack_builder, tmp_path)
     assert_released_verifier_accepts(tmp_path / "pack", "--log-key", pack_builder.vkey)
+
+
+def read_summaries(tmp_path):
+    paths = (tmp_path / "pack").rglob("samples/*/summary.txt")
+    return [path.read_text() for path in sorted(paths, key=lambda path: int(path.parent.name[3:]))]
 
 
 def test_squash_rebuild_unlinked_pusher_and_statement(pack_builder, tmp_path, fake_api):
@@ -68,6 +79,27 @@ def test_models_with_and_without_a_voucher(pack_builder, tmp_path, anna):
     team.ship(team.request_automatically())
 
     assert_accepted(pack_builder, tmp_path, 3)
+    unvouched, by_person, by_job = read_summaries(tmp_path)
+    assert "Voucher        churn 1: none" in unvouched
+    assert f"Voucher        churn 2: Mei, {timezone.now():%Y-%m-%d}" in by_person
+    assert "churn 2: the trainer's name is client-reported" in by_person
+    assert "Validation     churn 2: not validated" in by_person
+    assert "UTC, commit cccccccccccc" in by_job
+
+
+def test_sample_shows_recorded_reviews_and_a_later_voucher(pack_builder, tmp_path, bank):
+    review_and_validate(bank)
+    bank.deploy(1)
+    viktor = factories.member("viktor", bank.project, "data-scientist")
+    vouch_for_version(bank.version(1).model_version, by=viktor)
+
+    assert_verified(pack_builder, tmp_path)
+
+    assert_released_verifier_accepts(tmp_path / "pack", "--log-key", pack_builder.vkey)
+    [summary] = read_summaries(tmp_path)
+    assert "UTC, after the deployment started" in summary
+    for state in ("validated", "reviewed"):
+        assert f"1: {state} ({viktor.display_name}). Corrected on" in summary
 
 
 def test_delegate_to_whom_the_absent_person_consented(pack_builder, tmp_path):
