@@ -33,6 +33,7 @@ class StoredSummary:
         mergers: the users who merged its pull requests.
         author_source: an ``AuthorSource``; empty without commits, and before 0.7.0.
         has_unvouched_model: whether only a name in a registry says who trained a model.
+        awaits_provider: whether only the Git provider's missing answer leaves an author unnamed.
         vouchers: version ID → the people who had vouched for it.
         vouched_names: the version ID and position of each name from a registry that needs no account.
         lookups: the ranges that a worker has yet to read from the Git provider.
@@ -56,6 +57,7 @@ class StoredSummary:
     mergers: list[int] = field(default_factory=list)
     author_source: str = ""
     has_unvouched_model: bool = False
+    awaits_provider: bool = False
     vouchers: dict[str, list[int]] = field(default_factory=dict)
     vouched_names: list[list[int]] = field(default_factory=list)
     lookups: list[Mapping[str, Any]] = field(default_factory=list)

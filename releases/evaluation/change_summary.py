@@ -61,6 +61,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
             is_mlflow_user(row.author) and not is_vouched_name(row.author)
             for row in context.history.credits
         ),
+        awaits_provider=_awaits_provider(context),
         vouchers={str(row.pk): row.vouched_by for row in versions if row.vouched_by},
         vouched_names=list(_find_vouched_names(context, versions)),
         lookups=provider.lookups,
@@ -93,6 +94,17 @@ def _find_vouched_names(
                 version, position
             ):
                 yield [version.pk, position]
+
+
+def _awaits_provider(context: ChangeContext) -> bool:
+    """Only the commits that CI listed are looked up later, so unlisted script commits stay unknown."""
+    people, provider = context.people, context.people.provider
+    if not provider.is_unread or {} in people.listed_authors.unmatched:
+        return False
+    scripts = context.target.scripts
+    if scripts and not scripts.versions and SCRIPTS not in provider.read_parts:
+        return False
+    return provider.gaps.keys() >= set(people.author_gaps)
 
 
 def _get_author_source(context: ChangeContext) -> str:

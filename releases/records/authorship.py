@@ -35,7 +35,8 @@ class Authorship(TypedDict):
         cross_reviewed: the authors whose work the met rules had other people approve.
         required: the number of approvals that the policy asked for.
         is_reviewed: whether every commit passed the code review gate.
-        author_source, mergers, has_unvouched_model, vouchers: see ``StoredSummary``. Absent before 0.7.0.
+        author_source, mergers, has_unvouched_model, awaits_provider, vouchers: see ``StoredSummary``.
+            Records before 0.7.0 lack them.
         vouched_names: the registry's names on vouched versions. Each is an author once a person has it.
     """
 
@@ -54,6 +55,7 @@ class Authorship(TypedDict):
     author_source: NotRequired[str]
     mergers: NotRequired[list[int]]
     has_unvouched_model: NotRequired[bool]
+    awaits_provider: NotRequired[bool]
     vouchers: NotRequired[dict[str, list[int]]]
     vouched_names: NotRequired[list[Party]]
     statements: NotRequired[list[AuthorStatement]]

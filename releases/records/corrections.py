@@ -94,10 +94,28 @@ def add_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None
                     "is_reviewed": False,
                 }
             )
+    _close_provider_gap(authorship)
     with suppress(IntegrityError), transaction.atomic():
         if authorship != record.assessments[-1].authorship:
             _build_correction(record, authorship, CorrectionCause.PROVIDER_READ).save()
         record.lookups.filter(commit__in=origins).delete()
+
+
+def _close_provider_gap(authorship: Authorship) -> None:
+    """Drop the unnamed author who stood for the provider's answer, once it shows who wrote every commit.
+
+    A writer without an account remains an unknown author, under their own name.
+    """
+    named = [party for party in authorship["authors"] if party]
+    commits = {commit for party in named for commit in party.get("commits", [""])}
+    shown = {
+        commit
+        for origin in authorship["origins"]
+        if origin["writers"]
+        for commit in origin["commits"]
+    }
+    if authorship.get("awaits_provider") and commits and commits <= shown:
+        authorship["authors"] = named
 
 
 def _correct_authors(records: Sequence[ChangeRecord]) -> None:

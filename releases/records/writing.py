@@ -133,6 +133,7 @@ def _build(
             "author_source": summary.author_source,
             "mergers": summary.mergers,
             "has_unvouched_model": summary.has_unvouched_model,
+            "awaits_provider": summary.awaits_provider,
             "vouchers": summary.vouchers,
             "vouched_names": list_vouched_names(summary, all_versions, accounts),
         }

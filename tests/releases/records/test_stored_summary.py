@@ -29,6 +29,7 @@ def test_summary_keeps_its_released_form(db):
         "mergers": [],
         "author_source": "commit_addresses",
         "has_unvouched_model": False,
+        "awaits_provider": False,
         "vouchers": {},
         "vouched_names": [],
         "lookups": [],
