@@ -39,7 +39,8 @@ def claim_identity(project: Project, *, kind: str, value: str, by: User) -> Iden
     if not by.is_person:
         raise NotPermitted("Service accounts cannot request a match.")
     value = value.strip().lower()
-    if (kind, value) not in {(row.kind, row.value) for row in find_unmatched_authors(project)}:
+    unmatched = find_unmatched_authors(project, with_optional=True)
+    if (kind, value) not in {(row.kind, row.value) for row in unmatched}:
         raise InvalidInput.for_field("value", f"This is not an unmatched author of {project.name}.")
     claim, is_new = IdentityClaim.objects.get_or_create(user=by, kind=kind, value=value)
     if is_new:

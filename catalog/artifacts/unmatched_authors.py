@@ -51,6 +51,8 @@ class UnmatchedAuthor:
     version: ArtifactVersion
     suggestions: list[User]
     claims: list[IdentityClaim]
+    is_optional: bool = False
+    """Whether only versions with a voucher list it, and nobody claims it."""
 
     @property
     def suggested_usernames(self) -> list[str]:
@@ -61,10 +63,12 @@ class UnmatchedAuthor:
         return {claim.user_id for claim in self.claims}
 
 
-def find_unmatched_authors(project: Project) -> list[UnmatchedAuthor]:
+def find_unmatched_authors(
+    project: Project, *, with_optional: bool = False
+) -> list[UnmatchedAuthor]:
     """Return them most recent first, in a constant number of queries.
 
-    A name on a version with a voucher needs no account, so it is listed only while someone claims it.
+    A name on a version with a voucher needs no account, so it is optional until someone claims it.
     """
     lists = (
         ArtifactVersion.objects.filter(artifact__project=project)
@@ -88,6 +92,9 @@ def find_unmatched_authors(project: Project) -> list[UnmatchedAuthor]:
     claims = find_identity_claims(all_keys - accounts.keys())
     listed = {keys: row for keys, row in seen.items() if keys and needs_account(row[0])}
     listed |= {keys: row for keys, row in vouched.items() if not claims.keys().isdisjoint(keys)}
+    optional = {keys: row for keys, row in vouched.items() if keys and keys not in listed}
+    if with_optional:
+        listed |= optional
     unmatched = {keys: row for keys, row in listed.items() if accounts.keys().isdisjoint(keys)}
     versions = ArtifactVersion.objects.select_related("artifact").in_bulk(
         [pk for _, pk in unmatched.values()]
@@ -100,7 +107,10 @@ def find_unmatched_authors(project: Project) -> list[UnmatchedAuthor]:
         similar = dict.fromkeys(user for spelling in spellings for user in users.get(spelling, ()))
         own_claims = [claim for key in dict.fromkeys(keys) for claim in claims.get(key, ())]
         found.setdefault(
-            keys[0], UnmatchedAuthor(*keys[0], name, versions[pk], list(similar), own_claims)
+            keys[0],
+            UnmatchedAuthor(
+                *keys[0], name, versions[pk], list(similar), own_claims, keys in optional
+            ),
         )
     return list(found.values())
 

@@ -41,11 +41,12 @@ class UnmatchedAuthorsPage(ProjectPage):
         return reverse("catalog:unmatched-authors", args=[self.project.slug])
 
     def get_context(self) -> dict[str, Any]:
-        authors = find_unmatched_authors(self.project)
+        authors = find_unmatched_authors(self.project, with_optional=True)
         return {
             "project": self.project,
             "crumbs": self.crumbs,
-            "authors": authors,
+            "authors": [row for row in authors if not row.is_optional],
+            "optional": [row for row in authors if row.is_optional],
             "claims": [
                 claim for row in authors for claim in row.claims if claim.user_id != self.caller.pk
             ],

@@ -122,3 +122,16 @@ def test_author_in_an_unconfirmed_jobs_voucher_counts_after_two_people_confirm(a
     assert read_result() == ("yes", {"mei"}, [])
     team.browser(team.ann).post(path, {"position": "2"})
     assert read_result() == ("no", {"mei", "rita"}, ["self_approved"])
+
+
+def test_trainer_can_claim_the_name_on_a_vouched_version(team):
+    team.vouch(team.train("riri"), team.mei)
+    deploy(team)
+    page, rita = "/projects/orders/unmatched-authors/", team.browser(team.rita)
+    assert 'value="riri"' in rita.get(page).text
+
+    rita.post(f"{page}claims/", {"kind": "mlflow", "value": "riri"})
+    assert read_result() == ("yes", {"mei"}, [])
+    team.browser(team.ann).post(f"{page}claims/{IdentityClaim.objects.get().pk}/confirm/")
+
+    assert read_result() == ("no", {"mei", "rita"}, ["self_approved"])
