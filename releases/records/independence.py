@@ -92,7 +92,7 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
         "independent": independent.value,
         "is_self_approved": is_self_approved,
         "is_cross_review": independent == Independence.YES
-        and bool(get_user_ids(judged) & {*approvers}),
+        and any(people[pk] & get_user_ids(judged) for pk in approvers),
         # An import deploys nothing, and the authors of an image in a cluster cannot be known.
         "doubts": [] if has_two or authorship["is_import"] else doubts,
         "covered_doubts": doubts if has_two and not is_self_approved else [],

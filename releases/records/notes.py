@@ -39,7 +39,8 @@ _COVERED_DOUBTS: Final[dict[str, str]] = {
     Doubt.SKIPPED_HISTORY: "This first release skips earlier commits, and two people reviewed it.",
 }
 _CROSS_REVIEW: Final = (
-    "Cross review: an approver is an author, whose commits another person reviewed."
+    "Cross review: an approver is an author or their delegate, "
+    "and another person reviewed that work."
 )
 _RESTS_ON_ADDRESSES: Final = (
     "Independence rests on commit addresses, which anyone can set. No connected and confirmed "

@@ -82,6 +82,7 @@ class ModelStep(SetupStep):
         code = ""
         if selected in state.configured_models:
             links += _link_unbound_targets(state, selected)
+        if selected in state.configured_models and selected.subscription.is_active:
             messages.append(_TRAINING_LINE_HELP)
             code = _build_training_line(state, selected)
         return StepProgress(

@@ -18,7 +18,7 @@ class Ineligibility(ReasonCode):
     RELEASE_CREATOR = "release_creator", "They created the release.", *_ANOTHER
     AUTHOR = (
         "author",
-        "They wrote a commit, worked on a pull request, trained a model or declared authors.",
+        "They wrote a commit, worked on a pull request, trained or vouched for a model, or declared authors.",
         *_ANOTHER,
     )
     REGISTRAR = "registrar", "They registered a version, or requested its training.", *_ANOTHER

@@ -5,6 +5,7 @@ from django.utils import timezone
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.confirm_erasure import confirm_erasure
+from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.erase_user import erase_user
 from catalog.actions.request_erasure import request_erasure
 from catalog.actions.set_global_permissions import set_global_permissions
@@ -14,6 +15,7 @@ from releases.actions.withdraw import withdraw
 from releases.models import ChangeRecord, ChangeRequest, GateResult, RecordCorrection
 from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import api_client, read_rows, store_as_version_0_5
+from tests.catalog.protection.test_delegate_consent import propose
 from tests.portal.pages.sample_project import FAILED
 from tests.releases.team import Team
 
@@ -126,3 +128,16 @@ def test_erasure_leaves_no_name_or_address_and_changes_no_result(is_corrected):
         "yes",
         [team.tomas.pseudonym],
     )
+
+
+def test_approval_by_an_authors_delegate_is_noted_as_cross_review():
+    team = Team(3, roles=[("dora", "viewer")])
+    change = propose(team.ann, "release-manager", team.dora, by=team.admin)
+    approve_config_change(change, by=team.ann)
+    request = team.request(team.build("ann"))
+    team.approve(request, team.dora, team.ben)
+    team.ship(request)
+
+    [row] = read_rows()
+    assert (row.independent, row.exceptions) == ("yes", [])
+    assert row.notes[0].startswith("Cross review")
