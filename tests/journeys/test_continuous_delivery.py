@@ -51,9 +51,16 @@ def test_a_reviewed_pull_request_deploys_by_itself_unless_it_has_a_migration(rea
     """)
     for name in ("carol", "bob"):
         accept_invitation(reader, name, read_emailed_link(reader, name))
-    open_from_inbox(reader, release())
+    first = release()
+    open_from_inbox(reader, first)
+    reader.follow("""
+        Select **Approve**. The pusher has no account, so the page shows **An author is unknown**.
+    """)
+    reader.sign_in("carol")
+    open_from_inbox(reader, first)
     reader.select("Approve")
     reader.run("wait $!\n")
+    reader.sign_in("bob")
 
     remote.merge_reviewed("carol", "bob", "Round up")
     open_from_inbox(reader, release())

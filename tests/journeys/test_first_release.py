@@ -43,7 +43,7 @@ def test_first_release_is_approved_and_reaches_production(reader):
         Select **Orders v1.0.0 → production**, select **Match authors**, and select **Verify**.
 
         Select **Inbox**, select **Orders v1.0.0 → production**, and select **Approve**.
-        The release skips the commits up to v0.9.0, so the page shows **two people must review**.
+        The release skips the commits up to v0.9.0, so the page shows **An author is unknown**.
     """)
     reader.sign_in("carol")
     reader.follow("""

@@ -88,9 +88,10 @@ def copy_services(reader):
     reader.run("git tag v3.0.0\n")
     billing.commit("carol", "Add totals", {"orders.py": ORDERS, "test_orders.py": TESTS})
     start_pipeline(reader, "v3.1.0")
-    reader.sign_in("erin")
-    open_from_inbox(reader, "Billing v3.1.0")
-    reader.follow("Select **Approve**. **v3.1.0 is deployed to production**")
+    for name, result in (("erin", "An author is unknown"), ("dan", "v3.1.0 is deployed")):
+        reader.sign_in(name)
+        open_from_inbox(reader, "Billing v3.1.0")
+        reader.follow(f"Select **Approve**. **{result}**")
     reader.run("wait $!\n")
     assert billing.read_deployments() == ["Add totals"]
 
