@@ -62,9 +62,18 @@ def read_log(repository, deployed, version):
     return dict(map(str.split, log.splitlines()))
 
 
+def is_rebuild(repository, deployed, version):
+    """Return whether the deployed version contains the commit, and it was built twice."""
+    if not deployed or version.artifact.versions.filter(commit=version.commit).count() == 1:
+        return False
+    return repository.git("merge-base", deployed.commit, version.commit) == version.commit
+
+
 def check_change(repository, deployed, version):
     change, log = repository.compare(deployed, version), read_log(repository, deployed, version)
     assert change.commits == log.keys() <= change.history.commits.keys()
+    if is_rebuild(repository, deployed, version):  # it keeps the authors of its commit
+        log = read_log(repository, None, version)
     assert change.authors == {
         name: {key for key in log if log[key] == name} for name in log.values()
     }

@@ -105,11 +105,12 @@ def test_older_commit_that_is_built_last_is_older(repository, cli):
 
 
 @pytest.mark.usefixtures("cli")
-def test_pull_request_builds_and_rebuilds_add_nothing(repository):
-    repository.commit("ann")
+def test_pull_request_builds_and_rebuilds_add_no_commits(repository):
+    first = repository.commit("ann")
     deployed = repository.build()
     rebuild = repository.compare(deployed, repository.build())
-    assert not (rebuild.commits or rebuild.authors or rebuild.history.commits)
+    assert not (rebuild.commits or rebuild.history.commits)
+    assert rebuild.authors == {"ann": {first}}
     for number in range(60):
         factories.version(
             repository.project,

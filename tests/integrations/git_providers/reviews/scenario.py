@@ -1,6 +1,9 @@
 """A team under the Continuous delivery preset."""
 
+from datetime import timedelta
+
 import pytest
+from django.utils import timezone
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.decide_config_change import approve_config_change
@@ -12,6 +15,7 @@ from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
 from releases.forms.policy_draft import set_bot_paths
+from releases.models import ChangeRequest, EnvironmentState
 from tests import factories
 from tests.releases.team import Team, author
 
@@ -66,6 +70,14 @@ class DeliveryTeam(Team):
 
     def sync(self, request):
         sync_repository(self.repository.pk)
+        return self.refresh(request)
+
+    def wait_for_provider(self, request):
+        """Let two minutes pass without an answer."""
+        earlier = timezone.now() - timedelta(minutes=2)
+        ChangeRequest.objects.filter(pk=request.pk).update(requested_at=earlier)
+        self.project.repositories.update(created_at=earlier)
+        EnvironmentState.objects.update(started_at=earlier, finished_at=earlier)
         return self.refresh(request)
 
     def check(self, commit, **fields):

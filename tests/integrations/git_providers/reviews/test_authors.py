@@ -13,7 +13,7 @@ from deployments.models import DeploymentStep
 from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.sync import sync_repository
 from releases.errors import IllegalTransition
-from releases.models import ChangeRequest, EnvironmentState
+from releases.models import ChangeRequest
 from tests.assurance.change_report.report import read_rows
 from tests.integrations.git_providers.conftest import BASE
 from tests.integrations.git_providers.reviews.fakes import FakeHistory
@@ -206,12 +206,7 @@ def test_silent_provider_costs_a_second_person_after_two_minutes(team, git, erro
     assert request.state == "checking"
     assert request.check_again_at < timezone.now() + timedelta(minutes=2, seconds=1)
 
-    earlier = timezone.now() - timedelta(minutes=2)
-    ChangeRequest.objects.filter(pk=request.pk).update(requested_at=earlier)
-    team.project.repositories.update(created_at=earlier)
-    EnvironmentState.objects.update(started_at=earlier, finished_at=earlier)
-
-    assert team.refresh(request).state == "awaiting_approval"
+    assert team.wait_for_provider(request).state == "awaiting_approval"
     assert team.approve(request, team.ben) == "awaiting_approval"
     assert team.approve(request, team.cai) == "queued"
     team.ship(request)

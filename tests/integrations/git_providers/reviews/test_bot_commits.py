@@ -1,11 +1,12 @@
 """A connected repository shows who is behind a bot's commit, under any preset and also afterwards."""
 
 import pytest
+from django.utils import timezone
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.artifacts.unmatched_authors import find_unmatched_authors
-from integrations.git_providers.notifier_job import JOB
+from integrations.git_providers.notifier_job import JOB, LOOKUP_INTERVAL
 from integrations.git_providers.sync import sync_repository
 from releases.models import CommitLookup
 from tests.assurance.change_report.report import read_rows, run_check
@@ -31,6 +32,7 @@ def request_update(team, git, *, opener="updater", fixer="", reviewer=""):
         git.push(fixer, number, author=RENOVATE)
     if reviewer:
         git.review(reviewer, number)
+    git.wait_for_log(git.get_pull_request(number)["head"]["sha"])
     commit = git.merge("ben", number)
     listed = {"id": commit, "title": "Update", "authors": [RENOVATE], "committers": [author("ben")]}
     return team.request(team.register(commit, repository=git.url, commits=[listed]))
@@ -58,6 +60,8 @@ def test_repository_that_is_connected_later_corrects_the_records(git):
     assert read_results() == [("unknown", [])] * 3
 
     approve_config_change(team.repository.confirmation, by=team.ann)
+    team.project.repositories.update(looked_at=timezone.now() - LOOKUP_INTERVAL)
+    assert wait_for(JOB.get_due_ids) == [team.repository.pk]
     wait_for(lambda: sync_repository(team.repository.pk) or not CommitLookup.objects.exists(), 120)
     assert read_results() == [("unknown", []), *[("no", ["self_approved"])] * 2]
     assert "updater" in [row.value for row in find_unmatched_authors(team.project)]
@@ -71,11 +75,12 @@ def test_repository_that_is_connected_later_corrects_the_records(git):
 
 def test_connected_repository_keeps_the_writer_from_approving_alone(git):
     team = DeliveryTeam(preset="small-team")
+    link_bot(team)
     team.connect(git.url, "gitea", secret="gitea")
     honest = team.sync(request_update(team, git))
     assert team.approve(honest, team.ann) == "queued"
     team.ship(honest)
-    assert wait_for(JOB.get_due_ids) == [team.repository.pk]
+    assert read_results() == [("yes", [])]
 
     fixed = team.sync(request_update(team, git, fixer="ann"))
 

@@ -111,7 +111,8 @@ def test_rate_limit_is_respected_and_finished_work_is_kept(team, git):
     older, pull, head = git.merge(), git.pull, git.merge()
     git.respond(f"/commits/{older}/pulls", {}, 429, **{"Retry-After": "600"})
     request = team.check(head)
-    assert (request.state, get_codes(request)) == ("awaiting_approval", ["provider_error"])
+    assert (request.state, get_codes(request)) == ("checking", ["provider_error"])
+    assert team.wait_for_provider(request).state == "awaiting_approval"
     assert Repository.objects.get().not_before > timezone.now() + timedelta(seconds=590)
     assert JOB.get_due_ids() == []
     team.approve(request, team.ben)

@@ -234,6 +234,7 @@ def test_commit_origins(repository, release):
         ]:
             assert fetch(row["sha"]) == (writers, "ben"), style
     number = repository.open_pull_request("ann", **AS_BOT)
+    repository.wait_for_log(repository.get_pull_request(number)["head"]["sha"])
     assert fetch(repository.merge("ben", number)) == ({"ann", "bot"}, "ben")
 
 
