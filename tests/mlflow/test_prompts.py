@@ -13,6 +13,7 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.deploy import run_deployment
 from devkit.demo.pipeline import approve_as
+from models_registry.actions.vouch import vouch_for_version
 from models_registry.workers import registry_sync
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
@@ -38,9 +39,13 @@ REPORT = b'{"evalId": "1", "results": {"prompts": [{"metrics": {"testPassCount":
 
 
 def request_version(model_project, number, environment):
-    admin, version = factories.admin(), model_project.version("support", number).artifact_version
+    admin, row = factories.admin(), model_project.version("support", number)
+    vouch_for_version(row, by=admin)
     release = create_release(
-        model_project.project, version=str(number), artifact_versions=[version.pk], by=admin
+        model_project.project,
+        version=str(number),
+        artifact_versions=[row.artifact_version_id],
+        by=admin,
     )
     add_evidence(release, kind="model_tests", stream=io.BytesIO(REPORT), by=admin)
     return submit(release, environment, reason="A new prompt.", by=factories.person("priya"))
