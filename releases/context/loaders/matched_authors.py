@@ -47,21 +47,29 @@ def select_matching(context: "ChangeContext", condition: RuleCondition) -> froze
     if condition.gates:
         return None
     matching: list[Work] = []
+    imported, matches_import = _find_exempt_artifacts(context), False
     for part in differences.parts:
         own = [row for row in work if row.part in part.sources]
         paths = differences.paths.get(part.label, ()) if condition.paths else ()
         if condition.matches_item(part.kind, part.names) or paths is None:
-            if not own:
+            if not own and imported.isdisjoint(part.sources):
                 return None
             matching += own
+            matches_import |= not own
         elif any(map(condition.matches_path, paths)):
             matching += [row for row in own if _may_match(row, condition)]
-    if not matching:
+    if not (matching or matches_import):
         return None
     # An item that keeps its digest is no part of its own, but can have commits.
     sources = {source for part in differences.parts for source in part.sources}
     matching += [row for row in work if row.part not in sources]
     return frozenset(row.user_id for row in matching)
+
+
+def _find_exempt_artifacts(context: "ChangeContext") -> set[Part]:
+    """Content that ran before its first import needs no known author."""
+    digests = (context.change_request.imported or {}).get("exempt", ())
+    return {step.to.artifact_id for step in context.steps if step.to.digest in digests}
 
 
 def _may_match(work: Work, condition: RuleCondition) -> bool:
