@@ -56,7 +56,7 @@ SELECT to_json(model) FROM (
         AND a.kind IN ('{ArtifactKind.MODEL}', '{ArtifactKind.PROMPT}')
     ORDER BY cr.number, i.id
 ) model
-"""  # noqa: S608 -- constants
+"""  # noqa: S608 -- interpolates only constants; the request numbers are a parameter
 
 
 def load_model_facts(

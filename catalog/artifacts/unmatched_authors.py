@@ -52,7 +52,7 @@ class UnmatchedAuthor:
     suggestions: list[User]
     claims: list[IdentityClaim]
     is_optional: bool = False
-    """Whether only versions with a voucher list it, and nobody claims it."""
+    """Whether only versions with a voucher list it, and it has no pending claim."""
 
     @property
     def suggested_usernames(self) -> list[str]:

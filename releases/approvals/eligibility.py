@@ -87,7 +87,7 @@ class EligibleApprovers:
         needs_two_people: bool,
         has_author_gaps: bool = False,
     ) -> ReviewProgress:
-        """Return the progress of a change that nobody has approved or endorsed yet.
+        """Return the progress of a change before its first approval or endorsement.
 
         Args:
             has_author_gaps: whether a second person is needed for a cause that must never block.

@@ -40,7 +40,7 @@ def test_answer_replaces_the_unnamed_author(team, git, pusher, name):
     assert is_unknown == (pusher == "stranger")
 
 
-def test_unnamed_author_stays_if_ci_named_nobody_for_a_commit(team, git):
+def test_unnamed_author_stays_if_ci_named_no_person_for_a_commit(team, git):
     first, head = git.push_as("ann", "src/a"), git.push_as("ann", "src/b")
     commits = [
         {"id": head, "title": "Change", "authors": [author("ann")]},
