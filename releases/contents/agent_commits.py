@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, is_vouched_name
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import ArtifactVersion
-from releases.contents.change_history import AuthorCredit
+from releases.contents.author_credits import AuthorCredit
 
 ONLY_AGENTS: Final = "by a coding agent and no person"
 

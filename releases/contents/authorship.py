@@ -19,7 +19,7 @@ from catalog.artifacts.authors import (
     is_vouched_name,
 )
 from releases.contents.agent_commits import AgentCommit, find_agent_commits
-from releases.contents.change_history import Author, AuthorCredit, is_mlflow_user
+from releases.contents.author_credits import Author, AuthorCredit, is_mlflow_user
 
 
 @dataclass(frozen=True)

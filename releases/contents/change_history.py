@@ -4,28 +4,27 @@ The commits are those reachable from the new version and not from the deployed o
 ``releases.contents.included_versions``.
 """
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final, TypeAlias
 
-from catalog.artifacts.authors import (
-    BEFORE_STARTING_COMMIT_KEY,
-    MLFLOW,
-    has_own_name,
-    mark_as_vouched,
-)
-from catalog.artifacts.commits import get_commit_people
 from catalog.artifacts.identity import SameContent, find_same_content, shares_digest
-from catalog.models import ArtifactKind, ArtifactVersion, Environment
+from catalog.models import ArtifactVersion
 from catalog.models.artifact import NULL_COMMIT
+from releases.contents.author_credits import (
+    AuthorCredit,
+    cover_replaced_prompts,
+    credit_included_versions,
+    credit_whole,
+    has_claimed_authors,
+    is_protected,
+    merge_credits,
+)
 from releases.contents.earlier_requests import EarlierRequests
 from releases.contents.included_versions import (
     NON_CUMULATIVE_KINDS,
     IncludedVersion,
     compare_versions,
 )
-from releases.contents.own_commits import find_own_commits
 from releases.contents.past_decisions import (
     find_approved_artifacts,
     find_disputed_artifacts,
@@ -34,33 +33,6 @@ from releases.contents.past_decisions import (
 )
 from releases.contents.version_changes import VersionChange
 from releases.contents.version_graph import VersionGraph, VersionNode, walk
-
-Author: TypeAlias = Mapping[str, str] | int | None
-Part: TypeAlias = int | str
-"""A part of a change: the ID of an item's artifact, ``VALUES`` or ``SCRIPTS``."""
-VALUES: Final = "the Helm values"
-SCRIPTS: Final = "the deployment scripts"
-
-
-@dataclass(frozen=True)
-class AuthorCredit:
-    """An author of a version: None if it lists none, or the ID of the user who declared the authors."""
-
-    author: Author
-    version: str
-    was_trained: bool = False
-    is_from_skipped_version: bool = False
-    version_ids: tuple[int, ...] = ()
-    """Every version that lists this author."""
-    commits: tuple[str, ...] = ()
-    """The author's commits in the change. Empty if they are unknown: then all of the version's count."""
-    latest_commit: str = ""
-    """A commit to name in messages. It is also set for a truncated or claimed list."""
-    named_commit: str = ""
-    """Set instead if this person may have named that commit as the one that runs today."""
-    is_voucher: bool = False
-    """Whether the user vouched for the version, instead of declaring its authors."""
-    part: Part = ""
 
 
 @dataclass(frozen=True)
@@ -113,7 +85,7 @@ def find_change_history(
     repeated_items = [(version.artifact_id, version) for version in repeated]
     changed = [step for step in steps if step.changes_content_or_commit]
     if not changed:
-        return ChangeHistory(_credit_whole(repeated_items), repeated, {}, whole=repeated_items)
+        return ChangeHistory(credit_whole(repeated_items), repeated, {}, whole=repeated_items)
     same = find_same_content([step.to for step in changed])
     graph = changed[0].graph
     # Another registration can be older than the versions that the shared graph has read.
@@ -153,7 +125,7 @@ def find_change_history(
     # An ancestor adds no commit, but can bring back one that approvers saw only together with its revert.
     if (
         older := {step.to.artifact_id for step in changed if step.undone} - approved
-    ) and _is_protected(environment_id):
+    ) and is_protected(environment_id):
         disputed |= older
     rebuilds = [step for step in changed if step.to.artifact_id in returning - approved]
     originals = _find_original_builds(rebuilds, graph) if counts_rebuilds else []
@@ -169,8 +141,8 @@ def find_change_history(
     unapproved += [row for row in originals if row.node.pk not in included]
     items = [(step.to.artifact_id, row) for step, row in whole]
     items = [(part, row) for part, row in items if part not in approved]
-    credited = [*_credit_whole(items), *credit_included_versions(unapproved, environment_id)]
-    credited = _cover_replaced_prompts(credited, changed, unapproved)
+    credited = [*credit_whole(items), *credit_included_versions(unapproved, environment_id)]
+    credited = cover_replaced_prompts(credited, changed, unapproved)
     # CI's report for a digest makes up for an earlier one without authors. A claim does not.
     covered = _find_covered_versions(unapproved) | {
         row.pk
@@ -184,7 +156,7 @@ def find_change_history(
         row.pk: row for _, row in registrations
     }
     return ChangeHistory(
-        _merge_credits(credited, {step.to.pk for step in changed}) + _credit_whole(repeated_items),
+        merge_credits(credited, {step.to.pk for step in changed}) + credit_whole(repeated_items),
         [*versions.values(), *repeated],
         commits,
         [row for row in unapproved if row.names_running_commit],
@@ -194,30 +166,6 @@ def find_change_history(
         whole=[*items, *repeated_items],
         returning=disputed,
     )
-
-
-def _cover_replaced_prompts(
-    credited: Sequence[AuthorCredit],
-    steps: Sequence[VersionChange],
-    rows: Sequence[IncludedVersion],
-) -> list[AuthorCredit]:
-    """A prompt's voucher covers its whole text, so skipped versions without a commit need no known author.
-
-    Their authors are still excluded, because the new text is usually an edit of theirs.
-    """
-    prompts = [step.to for step in steps if step.to.artifact.kind == ArtifactKind.PROMPT]
-    vouched = {version.artifact_id for version in prompts if version.is_vouched_for}
-    replaced = {
-        row.node.pk for row in rows if row.node.artifact_id in vouched and not row.node.commit
-    }
-    replaced.difference_update(version.pk for version in prompts)
-    covered = []
-    for credit in credited:
-        if credit.version_ids[0] not in replaced or isinstance(credit.author, int):
-            covered.append(credit)
-        elif credit.author is not None:
-            covered.append(replace(credit, author=mark_as_vouched(credit.author)))
-    return covered
 
 
 def _find_original_builds(
@@ -272,72 +220,9 @@ def _is_compared(step: VersionChange, version: ArtifactVersion, graph: VersionGr
 def _is_superseded(version: ArtifactVersion, requested: VersionNode, graph: VersionGraph) -> bool:
     """Return whether CI registered the digest again, with an exact history that has this one's commit."""
     node = graph.nodes[version.pk]
-    if node is requested or node.is_claim or requested.is_claim or _has_claimed_authors(version):
+    if node is requested or node.is_claim or requested.is_claim or has_claimed_authors(version):
         return False
     return requested.is_exact and node.has_list and node.commit in graph.get_commit_ids(requested)
-
-
-def credit_included_versions(
-    rows: Sequence[IncludedVersion], environment_id: int
-) -> list[AuthorCredit]:
-    own_commits = find_own_commits(commit for row in rows for commit in row.commits)
-    credited = [credit for row in rows for credit in _credit_commits(row, own_commits)]
-    if any(credit.named_commit for credit in credited) and not _is_protected(environment_id):
-        return [credit for credit in credited if not credit.named_commit]
-    return credited
-
-
-def _is_protected(environment_id: int) -> bool:
-    return Environment.objects.filter(pk=environment_id, protected=True).exists()
-
-
-def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Iterator[AuthorCredit]:
-    """Yield the version's authors, except those known to have written none of the added commits."""
-    node = row.node
-    listed = {_get_key(person) for commit in row.listed for person in get_commit_people(commit)}
-    added = group_commits_by_person(row.commits, own_commits)
-    own = group_commits_by_person(row.commits, ()).keys() - added.keys() if own_commits else set()
-    is_reported = node.has_list and not node.is_claim
-    is_complete = is_reported and not row.is_truncated and all(map(get_commit_people, row.commits))
-    if is_reported and row.is_deployed and not _has_claimed_authors(row.version):
-        return
-    for credit in _get_credits(row.version):
-        key = _get_key(credit.author)
-        if ids := tuple(dict.fromkeys(added.get(key, ()))):
-            yield replace(credit, commits=ids if is_complete else (), latest_commit=ids[0])
-        elif node.is_claim and key in own:
-            continue
-        elif _is_earlier_author(credit.author) and not node.is_claim:
-            if not row.is_base_deployed and not (is_complete and key in listed):
-                yield replace(credit, named_commit="" if node.start else node.base)
-        elif not (is_complete and (key in listed or (credit.author is None and node.is_exact))):
-            yield credit
-
-
-def group_commits_by_person(
-    commits: Iterable[Mapping[str, Any]], own_commits: Collection[str]
-) -> dict[Any, list[str]]:
-    """Return the items of each person → their commit IDs, without Gatehouse's own commits."""
-    added = defaultdict(list)
-    for commit in commits:
-        for person in get_commit_people(commit):
-            if not (commit["id"] in own_commits and has_own_name(person)):
-                added[_get_key(person)].append(commit["id"])
-    return added
-
-
-def _has_claimed_authors(version: ArtifactVersion) -> bool:
-    return bool(version.authors_named_by) or version.is_source_from_ci
-
-
-def _is_earlier_author(author: Author) -> bool:
-    return isinstance(author, Mapping) and BEFORE_STARTING_COMMIT_KEY in author
-
-
-def _get_key(author: Author) -> object:
-    if not isinstance(author, Mapping):
-        return author
-    return frozenset(item for item in author.items() if item[0] != BEFORE_STARTING_COMMIT_KEY)
 
 
 def _find_covered_versions(rows: Sequence[IncludedVersion]) -> set[int]:
@@ -349,63 +234,3 @@ def _find_covered_versions(rows: Sequence[IncludedVersion]) -> set[int]:
         if bases or node.declared_base == NULL_COMMIT:
             covered.update(other.pk for other in earlier if other.pk > max(bases, default=0))
     return covered
-
-
-def _merge_credits(
-    credited: Sequence[AuthorCredit], requested: Collection[int]
-) -> list[AuthorCredit]:
-    """Return the credits of the requested versions, then one per author of an artifact's skipped ones."""
-    own, skipped = [], defaultdict(list)
-    for credit in credited:
-        [pk] = credit.version_ids
-        if pk in requested:
-            own.append(credit)
-        else:
-            role = (bool(credit.commits), _is_earlier_author(credit.author), credit.named_commit)
-            skipped[credit.part, _get_key(credit.author), role].append(credit)
-    return own + [
-        replace(
-            group[0],
-            is_from_skipped_version=True,
-            version_ids=tuple(credit.version_ids[0] for credit in group),
-            commits=tuple(dict.fromkeys(key for credit in group for key in credit.commits)),
-        )
-        for group in skipped.values()
-    ]
-
-
-def get_credits(versions: Iterable[ArtifactVersion]) -> list[AuthorCredit]:
-    """Return the authors that these versions list."""
-    return [credit for version in versions for credit in _get_credits(version)]
-
-
-def _credit_whole(items: Iterable[tuple[int, ArtifactVersion]]) -> list[AuthorCredit]:
-    return [
-        replace(credit, part=part) for part, version in items for credit in _get_credits(version)
-    ]
-
-
-def _get_credits(version: ArtifactVersion) -> list[AuthorCredit]:
-    trained = version.artifact.kind == ArtifactKind.MODEL
-    unnamed = [] if version.vouched_by else [None]
-    authors: list[Author] = [*(version.authors or unnamed), *version.authors_named_by]
-    vouchers = [
-        AuthorCredit(
-            pk, str(version), version_ids=(version.pk,), is_voucher=True, part=version.artifact_id
-        )
-        for pk in version.vouched_by
-    ]
-    return vouchers + [
-        AuthorCredit(
-            author,
-            str(version),
-            was_trained=trained or is_mlflow_user(author),
-            version_ids=(version.pk,),
-            part=version.artifact_id,
-        )
-        for author in authors
-    ]
-
-
-def is_mlflow_user(author: Author) -> bool:
-    return isinstance(author, Mapping) and bool(author.get(MLFLOW))

@@ -7,7 +7,7 @@ from catalog.artifacts.author_accounts import find_accounts, get_identity_keys, 
 from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.artifacts.commits import MAX_COMMITS
-from releases.contents.change_history import AuthorCredit, Part, group_commits_by_person
+from releases.contents.author_credits import AuthorCredit, Part, group_commits_by_person
 from releases.contents.own_commits import find_own_commits
 
 

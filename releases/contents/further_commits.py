@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from catalog.models import ArtifactVersion
-from releases.contents.change_history import AuthorCredit, Part
+from releases.contents.author_credits import AuthorCredit, Part
 
 
 class FurtherCommits(NamedTuple):

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from releases.contents.change_history import AuthorCredit
+from releases.contents.author_credits import AuthorCredit
 
 
 def remove_mergers(

@@ -14,7 +14,7 @@ from django.db.models import QuerySet
 
 from catalog.models import ArtifactVersion
 from catalog.models.artifact import REPORTED_BY_CI
-from releases.contents.change_history import SCRIPTS, credit_included_versions, is_mlflow_user
+from releases.contents.author_credits import SCRIPTS, credit_included_versions, is_mlflow_user
 from releases.contents.further_commits import FurtherCommits
 from releases.contents.included_versions import IncludedVersion, compare_versions
 from releases.contents.version_graph import VersionGraph

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 from catalog.artifacts.source_paths import covers, get_paths
 from catalog.models import ArtifactVersion, Project
 from common.hooks import Hook
-from releases.contents.change_history import Part
+from releases.contents.author_credits import Part
 from releases.contents.code_reviews import Merge, ReviewProblem
 
 

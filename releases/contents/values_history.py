@@ -13,7 +13,7 @@ from catalog.artifacts.job_source import find_contradicting_commit, may_be_same_
 from catalog.db.validation import raise_if_errors
 from catalog.models import ArtifactVersion, User
 from catalog.models.artifact import REPORTED_BY_CI
-from releases.contents.change_history import VALUES, AuthorCredit
+from releases.contents.author_credits import VALUES, AuthorCredit
 from releases.contents.commit_credits import credit_commits, lacks_person
 from releases.models import ChangeRequest
 from releases.models.change_request import IS_FULLY_DEPLOYED

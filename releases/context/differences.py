@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from catalog.models import ArtifactKind, ArtifactVersion
-from releases.contents.change_history import SCRIPTS, VALUES, Part
+from releases.contents.author_credits import SCRIPTS, VALUES, Part
 from releases.contents.changed_paths import Paths, find_changed_paths, join_paths
 from releases.contents.code_reviews import ReviewProblem
 from releases.contents.locations import changes_repository

@@ -17,8 +17,9 @@ from releases.approvals.duties.involvement import (
     limit_to_requesters,
 )
 from releases.approvals.members import EnvironmentMembers, load_members
+from releases.contents.author_credits import SCRIPTS, AuthorCredit
 from releases.contents.authorship import ReleaseAuthors, match_authors
-from releases.contents.change_history import SCRIPTS, AuthorCredit, find_change_history
+from releases.contents.change_history import find_change_history
 from releases.contents.claims import Claim, get_new_versions
 from releases.contents.mergers import remove_mergers
 from releases.contents.stored_summary import get_summary

@@ -10,7 +10,7 @@ from catalog.artifacts.author_statements import get_declarers
 from catalog.artifacts.authors import is_vouched_name, mark_as_vouched
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
-from releases.contents.change_history import SCRIPTS, is_mlflow_user
+from releases.contents.author_credits import SCRIPTS, is_mlflow_user
 from releases.contents.parties import Origin, Party
 from releases.contents.stored_summary import AuthorSource, StoredSummary
 from releases.context.change import ChangeContext

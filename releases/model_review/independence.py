@@ -13,8 +13,8 @@ from catalog.access.issuers import find_issuers
 from catalog.artifacts.identity import find_earlier_registrations
 from catalog.models import ArtifactVersion
 from models_registry.models import RetrainingRequest
+from releases.contents.author_credits import get_credits
 from releases.contents.authorship import match_credits
-from releases.contents.change_history import get_credits
 
 
 def load_model_involvements(versions: Collection[ArtifactVersion]) -> dict[int, Involvement]:

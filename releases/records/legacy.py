@@ -9,7 +9,7 @@ from catalog.artifacts.author_accounts import needs_account
 from catalog.models import ArtifactVersion
 from catalog.models.artifact import NULL_COMMIT
 from common.db.raw_sql import fetch_rows
-from releases.contents.change_history import is_mlflow_user
+from releases.contents.author_credits import is_mlflow_user
 from releases.contents.stored_summary import StoredSummary
 from releases.models import ChangeKind, ChangeRequest, GateResult, ReleaseItem
 from releases.records.authors import load_accounts

@@ -12,8 +12,8 @@ from catalog.actions.add_identity import add_identity
 from catalog.models import ArtifactVersion, User
 from models_registry import erasure
 from models_registry.models import ModelVersion
+from releases.contents.author_credits import get_credits
 from releases.contents.authorship import match_authors
-from releases.contents.change_history import get_credits
 from tests import factories
 from tests.models_registry.scenario import register_trained_version
 from tests.support.erasure_events import record_pruned

@@ -29,8 +29,8 @@ from catalog.permissions import Permission
 from common.db.compiled_query import compiled_values
 from models_registry.models import RetrainingRequest
 from releases.changes.auto_promotion import get_auto_promotion
+from releases.contents.author_credits import get_credits
 from releases.contents.authorship import ReleaseAuthors, match_authors
-from releases.contents.change_history import get_credits
 from releases.errors import SelfApproval
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Ineligibility

@@ -9,7 +9,7 @@ from catalog.access.involvement import Involvement
 from catalog.artifacts.author_accounts import get_identity_keys, needs_account
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import User
-from releases.contents.change_history import AuthorCredit
+from releases.contents.author_credits import AuthorCredit
 from releases.contents.code_reviews import Merge, ReviewProblem
 from releases.context.loaders.code_reviews import ReviewAccounts, get_merge_authors
 from releases.gates import Gate

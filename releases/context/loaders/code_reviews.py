@@ -16,7 +16,7 @@ from catalog.models import (
 from catalog.models.artifact import REPORTED_BY_CI
 from catalog.permissions import Permission
 from common.db.compiled_query import compiled_values
-from releases.contents.change_history import AuthorCredit
+from releases.contents.author_credits import AuthorCredit
 from releases.contents.code_reviews import REVIEWED_RANGES, Merge, ReviewedRange, ReviewProblem
 from releases.contents.version_changes import VersionChange
 

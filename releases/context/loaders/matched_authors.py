@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from releases.contents.change_history import Part
+from releases.contents.author_credits import Part
 from releases.contents.changed_paths import Paths, join_paths
 from releases.policy.document.conditions import RuleCondition
 

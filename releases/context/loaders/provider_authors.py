@@ -15,7 +15,7 @@ from catalog.artifacts.author_accounts import (
 )
 from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import User
-from releases.contents.change_history import Part
+from releases.contents.author_credits import Part
 from releases.contents.code_reviews import Merge, ReviewProblem
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.own_commits import find_own_commits

@@ -7,7 +7,7 @@ from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY
 from catalog.models import ArtifactVersion, CommitList
 from catalog.models.artifact import NULL_COMMIT
 from models_registry.models import Voucher
-from releases.contents.change_history import SCRIPTS, VALUES
+from releases.contents.author_credits import SCRIPTS, VALUES
 from releases.contents.source_ranges import SourceRange
 from releases.contents.version_changes import VersionChange
 

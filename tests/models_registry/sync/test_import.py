@@ -14,8 +14,8 @@ from models_registry.models import DigestBasis, Intake, ModelVersion
 from models_registry.sync.queue import READ_FILES_TASK
 from models_registry.sync.snapshot import compute_snapshot_digest
 from models_registry.workers import registry_sync
+from releases.contents.author_credits import get_credits
 from releases.contents.authorship import match_authors
-from releases.contents.change_history import get_credits
 from tests import factories
 from tests.models_registry.scenario import register_trained_version
 from tests.support.broker import capture_tasks
