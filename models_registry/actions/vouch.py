@@ -69,7 +69,10 @@ def vouch_for_version(
     if version.gone_at:
         raise InvalidState(f"Cannot vouch for {version}, because it was deleted in the registry.")
     voucher = Voucher(
-        version=version, digest=digest or version.digest, vouched_by=get_responsible_user(by)
+        version=version,
+        digest=digest or version.digest,
+        vouched_by=get_responsible_user(by),
+        is_in_person=by.is_person,
     )
     if not by.is_person:
         _add_job(voucher, source or JobSource(), by)
@@ -88,7 +91,7 @@ def vouch_for_version(
         number_of_authors=len(voucher.authors),
     )
     if version.artifact_version_id:
-        apply_vouchers(version, admitted_by=by if by.is_person else None)
+        apply_vouchers(version)
     return voucher, True
 
 
@@ -138,6 +141,6 @@ def _check_digest(version: ModelVersion, digest: str) -> None:
 
 
 def _find_repeated(voucher: Voucher) -> Voucher | None:
-    fields = ("digest", "vouched_by", "commit", "authors", "problem")
+    fields = ("digest", "vouched_by", "is_in_person", "commit", "authors", "problem")
     same = {name: getattr(voucher, name) for name in fields}
     return voucher.version.vouchers.filter(**same).first()

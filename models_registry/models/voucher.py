@@ -15,6 +15,8 @@ class Voucher(models.Model):
     """Empty until the version's import is complete, unless the caller has hashed the files."""
     vouched_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     """A person, the issuer of an unconfirmed credential, or the service account of a confirmed job."""
+    is_in_person = models.BooleanField(default=False, db_default=False)
+    """Whether the person vouched themselves. Anyone who can run a job can use its issuer's credential."""
     vouched_at = models.DateTimeField(auto_now_add=True)
     repository = models.CharField(max_length=500, blank=True)
     commit = models.CharField(max_length=64, blank=True)

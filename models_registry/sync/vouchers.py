@@ -5,19 +5,13 @@ from django.db.models import Q
 from catalog.artifacts.author_statements import add_admission, add_stated_authors
 from catalog.artifacts.authors import mark_as_vouched
 from catalog.db.locking import lock_row
-from catalog.models import User
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from models_registry.models import ModelVersion, Voucher
 from models_registry.sync.registration import get_version_authors
 
 
-def apply_vouchers(row: ModelVersion, admitted_by: User | None = None) -> None:
-    """Update the imported versions with the locked row's digest. Call from inside an action.
-
-    Args:
-        admitted_by: the person who has just vouched. A credential's issuer admits nothing, because
-            anyone who can run the job can use that credential.
-    """
+def apply_vouchers(row: ModelVersion) -> None:
+    """Update the imported versions with the locked row's digest. Call from inside an action."""
     vouchers = [voucher for voucher in list_vouchers(row) if voucher.digest in {"", row.digest}]
     if not vouchers:
         return
@@ -26,7 +20,7 @@ def apply_vouchers(row: ModelVersion, admitted_by: User | None = None) -> None:
         model__registry__project=row.model.registry.project_id, artifact_version__digest=row.digest
     )
     for copy in copies.select_related("model__registry", "artifact_version").order_by("pk"):
-        _update_version(copy, vouchers, admitted_by)
+        _update_version(copy, vouchers)
     enqueue_task(REEVALUATE_PROJECT_TASK, row.model.registry.project_id)
 
 
@@ -39,7 +33,7 @@ def list_vouchers(row: ModelVersion) -> list[Voucher]:
     return list(Voucher.objects.filter(selected).select_related("vouched_by"))
 
 
-def _update_version(row: ModelVersion, vouchers: list[Voucher], admitted_by: User | None) -> None:
+def _update_version(row: ModelVersion, vouchers: list[Voucher]) -> None:
     if row.artifact_version is None:
         return
     version = lock_row(row.artifact_version)
@@ -54,8 +48,8 @@ def _update_version(row: ModelVersion, vouchers: list[Voucher], admitted_by: Use
     # Records find later authors by their position, so these are only ever appended.
     for voucher in vouchers:
         add_stated_authors(version, voucher.authors, voucher.vouched_by)
-    if admitted_by:
-        add_admission(version, admitted_by)
+        if voucher.is_in_person:
+            add_admission(version, voucher.vouched_by)
     version.save(update_fields=["authors", "author_statements", "vouched_by", "vouched_commit"])
 
 

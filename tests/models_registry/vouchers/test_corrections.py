@@ -8,6 +8,7 @@ from django.utils import timezone
 from catalog.actions.add_identity import add_identity
 from catalog.actions.issue_token import issue_token
 from catalog.models import IdentityClaim, User, get_system_user
+from models_registry.workers import registry_sync
 from releases.models import RecordCorrection
 from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import read_rows
@@ -98,13 +99,33 @@ def test_voucher_after_the_deployment_is_an_admission(anna):
     assert response.status_code < 500
 
 
-def test_credential_that_the_approver_issued_admits_nothing(anna):
-    team = TrainingTeam(anna, roles=[("rita", "project-admin")])
+def test_voucher_for_a_copy_that_is_being_imported_is_an_admission(anna):
+    team = TrainingTeam(anna, roles=[("rita", "data-scientist")])
+    first = team.train()
+    team.vouch(first, team.mei)
+    deploy(team)
+    team.writer.version("churn", source=first.source, run_id=first.run_id)
+    registry_sync.sync(team.registry.registry.pk)
+    copy = team.registry.version("churn", 2)
+    assert copy.artifact_version is None
+
+    team.vouch(copy, User.objects.get(pk=team.rita.pk))
+    team.registry.sync()
+
+    assert read_result() == ("no", {"mei", "rita"}, ["self_approved"])
+
+
+def test_credential_that_the_approver_issued_admits_nothing_until_they_vouch(anna):
+    team = TrainingTeam(anna, roles=[("rita", "project-admin"), ("rita", "data-scientist")])
     version = team.train()
     team.vouch(version, team.mei)
     deploy(team)
     vouch_with_unconfirmed_token(team, version, team.rita)
     assert read_result() == ("yes", {"mei"}, [])
+
+    team.vouch(version, User.objects.get(pk=team.rita.pk))
+
+    assert read_result() == ("no", {"mei", "rita"}, ["self_approved"])
 
 
 def test_author_in_an_unconfirmed_jobs_voucher_counts_after_two_people_confirm(anna):
