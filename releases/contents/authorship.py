@@ -191,7 +191,9 @@ def _describe_contribution(credit: AuthorCredit) -> str:
     if isinstance(credit.author, int):
         return f"declared the authors of {credit.version}{suffix}"
     if credit.was_trained:
-        return f"trained or registered {credit.version}{suffix}"
+        # A model's other authors can come from commits, which need not have changed its training.
+        action = "registered" if is_mlflow_user(credit.author) else "wrote code for"
+        return f"trained or {action} {credit.version}{suffix}"
     if credit.named_commit:
         return f"may have named {credit.named_commit[:8]} as the running commit for {credit.version}{suffix}"
     more = f" and {len(credit.commits) - 1} more" if credit.commits[1:] else ""

@@ -61,6 +61,16 @@ def test_user_who_pushed_under_a_colleagues_address_is_an_author(team, git, rout
     assert (row.independent, row.independence_basis) == ("yes", "provider")
 
 
+def test_copied_commit_has_its_writer_and_the_colleague_who_pushed_it(team, git):
+    git.log_push("ben", None, git.commit("src/a", email="ben@example.com"), "draft")
+    copy = git.commit("src/a", email="ben@example.com", committer="ann@example.com")
+
+    request = team.check(git.squash(("ann", copy)))
+
+    assert get_authors(team, request) == {"ann", "ben"}
+    assert team.approve(request, team.ben) == "awaiting_approval"
+
+
 def test_rebuild_keeps_the_author_whom_only_the_provider_shows(team, git):
     commit = squash_with_commit_by_ben(git)
     team.ship(team.check(commit))

@@ -175,6 +175,7 @@ def test_deploy_script_that_comes_with_a_model_has_authors_and_asks_engineering(
     assert len(get_rules(request)) > 1
     assert team.approve(request, team.rita) == "awaiting_approval"
     assert "Change by rita" in team.read(request, team.ann)
+    assert "trained or registered" not in team.read(request, team.rita)
     assert commit("rita", "deploy.sh")["id"] in request.summary["commits"]
 
 
