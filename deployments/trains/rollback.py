@@ -5,6 +5,7 @@ holds a rollback and on-call staff can always submit their own.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import groupby
 from typing import cast
 
@@ -143,4 +144,6 @@ def _plan_rollback(request: ChangeRequest) -> RollbackPlan | None:
 def _plan_restore(request: ChangeRequest) -> RollbackPlan | None:
     """Return the approved state if the request left the environment in an unknown state."""
     artifacts = _find_running(request)
-    return plan_redeployment(request.environment, artifacts) if artifacts else None
+    if not artifacts:
+        return None
+    return replace(plan_redeployment(request.environment, artifacts), undoes=request.number)

@@ -8,7 +8,7 @@ from django.utils import timezone
 from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.errors import InvalidInput, InvalidState
 from deployments.live_state.deployed_versions import get_deployed_state
-from deployments.live_state.rollback import roll_back
+from deployments.live_state.rollback import get_active_pin, roll_back
 from deployments.trains.actions.control import (
     cancel_train,
     pause_train,
@@ -120,6 +120,7 @@ def test_rollback_goes_through_the_stages_in_reverse_and_each_needs_approval(fle
         assert not try_to_start(rollback)
         deploy_and_sweep(fleet.payments.approve(rollback, "sofia"))
         assert state_of(member) == ("failed" if member is third else "rolled_back")
+        assert get_active_pin(member.environment).change_request == rollback
     assert state_of(train) == "rolled_back"
     assert [get_deployed_state(row.environment_id).release for row in fleet.requests] == before
     erase(fleet.omar)
