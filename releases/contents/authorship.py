@@ -19,7 +19,7 @@ from catalog.artifacts.authors import (
     is_vouched_name,
 )
 from releases.contents.agent_commits import AgentCommit, find_agent_commits
-from releases.contents.author_credits import Author, AuthorCredit, is_mlflow_user
+from releases.contents.author_credits import SCRIPTS, Author, AuthorCredit, is_mlflow_user
 
 
 @dataclass(frozen=True)
@@ -209,9 +209,9 @@ def _describe_unknown_author(credit: AuthorCredit, *, is_claimed: bool = False) 
     )
     if not isinstance(credit.author, Mapping):
         return f"{version} lists no author"
-    action = (
-        "was created by the registry user" if is_mlflow_user(credit.author) else "has a commit by"
-    )
+    action = "have a commit by" if credit.version == SCRIPTS else "has a commit by"
+    if is_mlflow_user(credit.author):
+        action = "was created by the registry user"
     parts = (credit.author.get(part) for part in ("email", "login", MLFLOW, "name"))
     display_name = next((part for part in parts if part), "an unnamed author")
     if is_claimed:
