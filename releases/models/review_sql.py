@@ -18,9 +18,10 @@ _SAME_CONTENT: Final = """catalog_artifactversion subject
 
 def build_legacy_review_sql(version_id: str, at: str) -> str:
     """Return the version's ``ModelReview`` at that time. The arguments are SQL expressions."""
-    return f"""jsonb_build_object('validation', {_build_validation_state_sql(version_id, at)},
-        'is_card_reviewed', {_build_reviewed_sql(version_id, at)},
-        'validators', '[]'::jsonb, 'card_reviewers', '[]'::jsonb)"""
+    return f"""({_build_validation_sql(version_id, at)} || (
+    SELECT jsonb_build_object('is_card_reviewed', reviewers IS NOT NULL,
+        'card_reviewers', coalesce(reviewers, '{{}}'))
+    FROM (SELECT {_build_card_reviewers_sql(version_id, at)} AS reviewers OFFSET 0) card_review))"""
 
 
 def _build_authors_sql(version_id: str) -> str:
@@ -55,8 +56,8 @@ SELECT contributor.id FROM {_SAME_CONTENT}
 WHERE subject.id = {version_id} AND same.id <= subject.id"""
 
 
-def _build_involved_sql(user_id: str, at: str, project_id: str, people: str) -> str:
-    """Return the condition that the user, or anyone they acted for at that time, is among ``people``."""
+def _build_acting_sql(user_id: str, at: str, project_id: str) -> str:
+    """Return an array of the user, if any, and everyone they acted for at that time."""
     return f"""ARRAY(
     WITH RECURSIVE acting (id) AS (
         SELECT {user_id}
@@ -69,17 +70,15 @@ def _build_involved_sql(user_id: str, at: str, project_id: str, people: str) -> 
             AND {at} >= greatest(absence.starts_at, coalesce(delegate.named_at, granted.created_at))
             AND {at} < least(absence.ends_at, absence.ended_at, original.expires_at, original.ended_at,
                 granted.ended_at)
-    ) SELECT id FROM acting) && ({people})"""
+    ) SELECT id FROM acting WHERE id IS NOT NULL)"""
 
 
-def _build_reviewed_sql(version_id: str, at: str) -> str:
-    """Return the condition that an independent user confirmed the card, with no later objection."""
+def _build_card_reviewers_sql(version_id: str, at: str) -> str:
+    """Return the users behind an independent review of the card with no later objection, or else NULL."""
     authors = f"ARRAY({_build_authors_sql('card.artifact_version_id')}) || revision.saved_by_id"
-    involved = _build_involved_sql(
-        "review.reviewed_by_id", "review.reviewed_at", "card.project_id", authors
-    )
-    return f"""EXISTS (
-SELECT FROM releases_modelcard card
+    reviewers = _build_acting_sql("review.reviewed_by_id", "review.reviewed_at", "card.project_id")
+    return f"""(
+SELECT {reviewers} FROM releases_modelcard card
     CROSS JOIN LATERAL (SELECT id, saved_by_id, is_complete FROM releases_cardrevision
         WHERE card_id = card.id AND saved_at <= {at} ORDER BY number DESC LIMIT 1) revision
     JOIN releases_cardreview review ON review.revision_id = revision.id
@@ -93,24 +92,22 @@ WHERE card.artifact_version_id = {version_id} AND revision.is_complete AND revie
         WHERE subject.id = card.artifact_version_id AND same.id <> subject.id
             AND later.id > review.id AND later.reviewed_at <= {at}
         ORDER BY later.id DESC LIMIT 1) IS NOT TRUE
-    AND NOT {involved}
+    AND NOT {reviewers} && ({authors})
     AND (review.carried_from_id IS NULL
         OR {_build_origin_stands_sql(at)} AND NOT {_build_rejected_since_sql(at)})
-OFFSET 0)"""
+ORDER BY review.id DESC LIMIT 1)"""
 
 
 def _build_origin_stands_sql(at: str) -> str:
     """A carried-over review ends with its origin, and with an objection to a version in between."""
     versions = "ANY(ARRAY[source.artifact_version_id, card.artifact_version_id])"
     authors = f"ARRAY({_build_authors_sql(versions)})"
-    involved = _build_involved_sql(
-        "origin.reviewed_by_id", "origin.reviewed_at", "card.project_id", authors
-    )
+    reviewers = _build_acting_sql("origin.reviewed_by_id", "origin.reviewed_at", "card.project_id")
     return f"""EXISTS (
     SELECT FROM releases_cardreview origin
         JOIN releases_cardrevision reviewed ON reviewed.id = origin.revision_id
         JOIN releases_modelcard source ON source.id = reviewed.card_id
-    WHERE origin.id = review.carried_from_id AND NOT {involved} AND NOT EXISTS (
+    WHERE origin.id = review.carried_from_id AND NOT {reviewers} && {authors} AND NOT EXISTS (
         SELECT FROM releases_cardreview earlier JOIN releases_cardreview objection USING (revision_id)
         WHERE origin.id IN (earlier.id, earlier.carried_from_id) AND earlier.id < review.id
             AND objection.id > earlier.id AND objection.sent_back AND objection.reviewed_at <= {at})
@@ -129,17 +126,15 @@ def _build_rejected_since_sql(at: str) -> str:
     OFFSET 0)"""
 
 
-def _build_validation_state_sql(version_id: str, at: str) -> str:
-    """Return the version's ``ValidationState``."""
+def _build_validation_sql(version_id: str, at: str) -> str:
+    """Return a JSON object with the version's ``ValidationState`` and its validators."""
     owner_id = f"""(SELECT id FROM catalog_user WHERE pseudonym = (
         SELECT e.facts #>> '{{data,owner}}' FROM audit_event e
         WHERE e.stream = 'inventory-model/' || record.id AND e.facts -> 'data' ? 'owner'
             AND e.recorded_at <= {at}
         ORDER BY e.stream_seq DESC LIMIT 1))"""
     people = f"ARRAY({_build_authors_sql(version_id)}) || record.merged_owner_ids || {owner_id}"
-    involved = _build_involved_sql(
-        "own.validated_by_id", "own.validated_at", "record.project_id", people
-    )
+    validators = _build_acting_sql("own.validated_by_id", "own.validated_at", "record.project_id")
     return f"""(
 WITH covering AS (
     SELECT DISTINCT ON (same.artifact_id) validation.*, subject.registered_at,
@@ -152,14 +147,14 @@ WITH covering AS (
         AND greatest(validation.validated_at, same.registered_at) <= {at}
     ORDER BY same.artifact_id, validation.id DESC
 )
-SELECT CASE
+SELECT jsonb_build_object('validators', {validators}, 'validation', CASE
     WHEN rejection.id IS NOT NULL
         AND (own.id > rejection.id AND own.validated_at > own.registered_at) IS NOT TRUE
         THEN '{ValidationState.REJECTED}'
     WHEN own.id IS NULL THEN '{ValidationState.MISSING}'
     WHEN own.expires_on < ({at} AT TIME ZONE 'UTC')::date THEN '{ValidationState.EXPIRED}'
-    WHEN {involved} THEN '{ValidationState.NOT_INDEPENDENT}'
-    ELSE '{ValidationState.CURRENT}' END
+    WHEN {validators} && ({people}) THEN '{ValidationState.NOT_INDEPENDENT}'
+    ELSE '{ValidationState.CURRENT}' END)
 FROM (SELECT max(id) AS id FROM covering WHERE outcome = 'rejected') rejection
     LEFT JOIN covering own ON own.is_own
     LEFT JOIN model_inventory_inventorymodel record ON record.id = own.inventory_model_id)"""

@@ -16,7 +16,7 @@ from releases.validation.status import load_validation_results
 
 
 class ModelReview(TypedDict):
-    """An entry of ``ChangeRecord.model_reviews``. Backfilled entries list no users.
+    """An entry of ``ChangeRecord.model_reviews``.
 
     Attributes:
         validation: a ``ValidationState``.

@@ -66,13 +66,16 @@ def test_reviewer_who_vouches_in_person_later_gets_a_dated_exception(bank):
     ]
 
 
-@pytest.mark.parametrize("is_vouched", [False, True])
+@pytest.mark.parametrize("record", ["written", "vouched", "backfilled"])
 @pytest.mark.parametrize("trainer", ["viktor", "tom"])
-def test_linking_the_trainer_later_is_a_dated_correction(bank, trainer, is_vouched):
-    if is_vouched:
+def test_linking_the_trainer_later_is_a_dated_correction(bank, trainer, record):
+    if record == "vouched":
         vouch_for_version(bank.version(1).model_version, by=person("dana"))
     review_and_validate(bank)
     bank.deploy(1)
+    if record == "backfilled":
+        ChangeRecord.objects.update(model_reviews=None)
+        CHANGE_FACTS.prepare([ChangeRecord.objects.get().pk])
     entry = get_entry(bank)
     assert (entry["validation"], entry["is_card_reviewed"]) == ("validated", True)
     link_trainer(trainer)
@@ -96,7 +99,7 @@ def test_backfill_agrees_with_the_record_and_is_written_once(bank, trainer):
     assert find_model_exceptions() == exceptions
     for _ in range(2):
         CHANGE_FACTS.prepare([ChangeRecord.objects.get().pk])
-        assert get_entry(bank) == entry | {"validators": [], "card_reviewers": []}
+        assert get_entry(bank) == entry
         Identity.objects.filter(kind="mlflow").delete()
     assert find_model_exceptions() == exceptions
 
