@@ -191,8 +191,9 @@ def _describe_contribution(credit: AuthorCredit) -> str:
     if isinstance(credit.author, int):
         return f"declared the authors of {credit.version}{suffix}"
     if credit.was_trained:
-        # A model's other authors can come from commits, which need not have changed its training.
-        action = "registered" if is_mlflow_user(credit.author) else "wrote code for"
+        # An address can come from a commit, which need not have changed the training.
+        is_address = "email" in _get_identities(credit.author) and not is_mlflow_user(credit.author)
+        action = "wrote code for" if is_address else "registered"
         return f"trained or {action} {credit.version}{suffix}"
     if credit.named_commit:
         return f"may have named {credit.named_commit[:8]} as the running commit for {credit.version}{suffix}"
