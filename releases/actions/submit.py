@@ -17,7 +17,7 @@ from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
 from models_registry.models import ModelVersion
 from models_registry.sync.metric_updates import schedule_metric_refresh
-from releases.actions.composed_releases import compose_model_release, get_or_compose_rollback
+from releases.actions.composed_releases import complete_release, get_or_compose_rollback
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
@@ -28,9 +28,10 @@ from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
 from releases.history import DeploymentHistory
-from releases.history.model_additions import find_additions
+from releases.history.additions import find_additions
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
+from releases.hooks import STATEMENT_TARGET
 from releases.models import (
     AutoPromotion,
     ChangeKind,
@@ -53,7 +54,7 @@ from releases.states import (
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.default_reason import build_default_reason
 from releases.workflow.duplicate_requests import (
-    check_models_not_deployed,
+    check_base_not_deployed,
     check_no_duplicate,
     check_values_not_deployed,
     is_release_taken,
@@ -82,7 +83,7 @@ def submit(
     """Create a change request and evaluate its gates immediately.
 
     Args:
-        release: if it has only models, the request gets the deployed chart and images that they need.
+        release: if it lacks the chart that the target needs, the request gets the deployed chart and images.
         when: ``next_window`` to start when the next change window opens; excludes ``not_before``.
         takes_back: the failed change that this one rolls back; at most one rollback per change.
         fields: the requester's input: ``reason`` and the other ``ChangeRequest.REQUESTER_FIELDS``;
@@ -134,13 +135,14 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     fields["not_before"] = resolve_start_time(locked, fields.get("not_before"), when)
     is_exact = fields.get("kind") == ChangeKind.ROLLBACK or imported is not None
     plan = _get_plan(release, locked) if fields.get("kind") == ChangeKind.ROLLBACK else None
+    target = STATEMENT_TARGET.load()(locked)
     release, items = _resolve_release(
-        plan or release, locked, is_exact=is_exact, has_values=values is not None
+        plan or release, locked, target, is_exact=is_exact, has_values=values is not None
     )
     change_request = _build_change_request(release, locked, fields)
     change_request.imported, change_request.shown_findings = imported, shown_findings
     context = ChangeContext(change_request)
-    context.items = items
+    context.items, context.target.description = items, target
     change_request.requested_by, change_request.caused_by = by, sorted(caused_by)
     change_request.values_source = clean_values_source(
         values_source if values is not None else None, by=by
@@ -164,8 +166,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
         check_values_not_deployed(change_request)
     if not change_request.is_report_only:
         reject_quarantined(context.quarantines)
-    change_request.takes_back = takes_back
-    change_request.state_since = timezone.now()
+    change_request.takes_back, change_request.state_since = takes_back, timezone.now()
     change_request.expires_at = get_request_expiry(change_request.not_before, policy)
     # Recovery must not depend on the model registry.
     change_request.needs_current_metrics = change_request.kind == ChangeKind.PROMOTION
@@ -206,7 +207,12 @@ def _get_plan(content: Release | RollbackPlan, environment: Environment) -> Roll
 
 
 def _resolve_release(
-    release: Release | RollbackPlan, environment: Environment, *, is_exact: bool, has_values: bool
+    release: Release | RollbackPlan,
+    environment: Environment,
+    target: Mapping[str, Any],
+    *,
+    is_exact: bool,
+    has_values: bool,
 ) -> tuple[Release, list[ReleaseItem]]:
     """Return the release to request and its items. Earlier additions give way to current ones."""
     if isinstance(release, RollbackPlan):
@@ -220,12 +226,12 @@ def _resolve_release(
     base = release.base or release
     items = load_release_items(base)
     versions = [item.artifact_version for item in items]
-    additions = find_additions(versions, environment, has_values=has_values)
+    additions = find_additions(versions, environment, target, has_values=has_values)
     if not additions:
         return base, items
     if release == base and not has_values:
-        check_models_not_deployed(base, environment)
-    composed = compose_model_release(base, versions, additions, environment)
+        check_base_not_deployed(base, environment)
+    composed = complete_release(base, versions, additions, environment)
     return composed, load_release_items(composed)
 
 

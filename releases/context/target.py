@@ -13,8 +13,7 @@ from releases.contents.script_commits import find_script_commits
 from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.context.dry_run import DryRun, get_target_dry_run, needs_diff
 from releases.context.fact import FactGroup, fact
-from releases.history.model_additions import select_additions
-from releases.history.stored_changes import DeployedItem
+from releases.history.additions import Addition, select_additions
 from releases.hooks import STATEMENT_TARGET, TARGET_NOT_APPLIED, TARGET_OBSTACLES
 from releases.state_history.reader import find_last_success
 from releases.states import PIPELINE_EXECUTOR
@@ -70,10 +69,14 @@ class TargetFacts(FactGroup):
         return find_skipped_artifacts(self._change.change_request, self._change.versions)
 
     @fact
-    def needed_additions(self) -> list[DeployedItem]:
-        """The deployed chart and images that a release of only models needs."""
+    def needed_additions(self) -> list[Addition]:
+        """The deployed chart and images that the release needs, apart from what was added to it."""
+        change = self._change
+        own = [
+            row.artifact_version for row in change.items if row.source_id == change.release.base_id
+        ]
         return select_additions(
-            self.description, lambda: self._change.past.deployments, has_values=True
+            own, self.description, lambda: change.past.deployments, has_values=True
         )
 
     @fact

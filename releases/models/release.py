@@ -53,7 +53,7 @@ class Release(Confirmable):
     )
     """If composed for a rollback, the request after whose deployment its versions ran together."""
     base = models.ForeignKey("self", models.PROTECT, null=True, blank=True, related_name="+")
-    """If composed for a model, the release to which the deployed chart and images were added."""
+    """If composed for Helm, the release to which the deployed chart and images were added."""
 
     objects = ReleaseQuerySet.as_manager()
 
@@ -75,7 +75,7 @@ class Release(Confirmable):
     def sources(self) -> list["Release"]:
         """The releases whose creators and quarantines count as its own.
 
-        A chart or image that was added to a model stays as it is, so its release is not among them.
+        A chart or image that was added to a release stays as it is, so its source is not among them.
         """
         if self.restores_id:
             return list(Release.objects.filter(pk__in=self.items.values("source")).order_by("pk"))

@@ -14,7 +14,7 @@ from releases.states import ChangeRequestState
 
 REASON_FIELDS: Final = ("reasons", "blocking", "held_by", "risks", "notices")
 
-WORDING_VERSION: Final = 8
+WORDING_VERSION: Final = 9
 """Increase it when stored reasons change their wording or form. An upgrade then reports none as new."""
 FIRST_WORDING_WITH_REASONS: Final = 6
 """A row with a lower ``blocking_wording`` was last evaluated by 0.5.0 or earlier, and has only text."""

@@ -1,7 +1,8 @@
 """Dry run: evaluate a change request without creating it. Nothing is written."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
+from typing import Any
 
 from django.utils import timezone
 
@@ -12,9 +13,10 @@ from releases.contents.values_history import ValuesHistory
 from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
-from releases.history.model_additions import find_additions
+from releases.history.additions import find_additions
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
+from releases.hooks import STATEMENT_TARGET
 from releases.models import ChangeKind, ChangeRequest, HelmValues, Release, ReleaseItem
 from releases.states import ChangeRequestState
 
@@ -56,9 +58,13 @@ def simulate_change_request(
             sealed_by=by,
         )
         items = [ReleaseItem(release=release, artifact_version=version) for version in versions]
+    target = STATEMENT_TARGET.load()(environment)
     if kind != ChangeKind.ROLLBACK:
-        release, items = _complete_release(release, items, environment, has_values=has_values)
+        release, items = _complete_release(
+            release, items, environment, target, has_values=has_values
+        )
     context = _build_context(release, items, environment, kind=kind, by=by)
+    context.target.description = target
     context.change_request.not_before = not_before
     if has_values:
         context.change_request.helm_values = HelmValues(pk=_UNSAVED_PK, digest="unsaved")
@@ -139,11 +145,16 @@ def _apply_plan(context: ChangeContext, plan: RollbackPlan | None) -> None:
 
 
 def _complete_release(
-    base: Release, items: list[ReleaseItem], environment: Environment, *, has_values: bool
+    base: Release,
+    items: list[ReleaseItem],
+    environment: Environment,
+    target: Mapping[str, Any],
+    *,
+    has_values: bool,
 ) -> tuple[Release, list[ReleaseItem]]:
-    """Add the chart and images that a submission would add to a model, without saving anything."""
+    """Add the chart and images that a submission would add, without saving anything."""
     own = [item.artifact_version for item in items]
-    additions = find_additions(own, environment, has_values=has_values)
+    additions = find_additions(own, environment, target, has_values=has_values)
     if not additions:
         return base, items
     sources = {row.pk: base.pk for row in own} | {

@@ -63,7 +63,7 @@ def check_values_not_deployed(change_request: ChangeRequest) -> None:
         )
 
 
-def check_models_not_deployed(base: Release, environment: Environment) -> None:
+def check_base_not_deployed(base: Release, environment: Environment) -> None:
     """Point a pipeline's rerun to the deployed request. Clients do not know the composed release."""
     deployed = ChangeRequest.objects.fully_deployed().filter(
         environment=environment, release__base=base, not_applied=[]

@@ -122,7 +122,7 @@ def find_rebuilt_requests(change_request: ChangeRequest) -> QuerySet[ChangeReque
 
 
 def find_outdated_additions(change_request: ChangeRequest) -> QuerySet[ChangeRequest]:
-    """Return the blocked requests for the same models that have another chart or other images."""
+    """Return the blocked requests for the same release that have another chart or other images."""
     base_id = change_request.release.base_id
     if base_id is None or change_request.kind == ChangeKind.ROLLBACK:
         return ChangeRequest.objects.none()

@@ -62,9 +62,14 @@ def filter_by_kind(versions: Sequence[ArtifactVersion], kind: str) -> list[Artif
 def find_content_errors(versions: Sequence[ArtifactVersion]) -> list[str]:
     """Return why Helm cannot deploy a release of these versions."""
     charts = len(filter_by_kind(versions, ArtifactKind.CHART))
+    advice = (
+        "Create a release with one of them."
+        if charts
+        else "If Helm has installed it, import the live state, so that Gatehouse adds the deployed "
+        "chart. Otherwise, register the chart and create a release with it."
+    )
     message = (
-        f"A release for a Helm target needs exactly one chart, and this one has {charts}. Register "
-        "the chart as an artifact version of kind chart, and create a release with it."
+        f"A release for a Helm target needs exactly one chart, and this one has {charts}. {advice}"
     )
     return [] if charts == 1 else [message]
 

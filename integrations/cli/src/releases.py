@@ -154,10 +154,10 @@ def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:
 def complete_release_items(
     client: ApiClient, built: list[dict[str, Any]], args: argparse.Namespace
 ) -> list[dict[str, Any]]:
-    """Add the reused versions and, for only a chart or no chart on a Helm target, the deployed ones.
+    """Add the reused versions and, for only a chart on a Helm target, the deployed images.
 
     This runs before the release is created, so that an incomplete release does not use up its version.
-    The server completes and names the release of a model alone.
+    The server completes a release without a chart, with each environment's own chart and images.
     """
     path = f"{client.project_path}environments/{args.environment}/"
     kinds = {item["kind"] for item in built}
@@ -165,12 +165,15 @@ def complete_release_items(
     is_model_alone = is_single_model(built) and not args.release_version
     if (is_model_alone or not is_partial) and not args.reuse:
         return built
-    available, needed = list_reusable_versions(client, path, args.release_version)
+    available, needed, is_rerun = list_reusable_versions(client, path, args.release_version)
     wanted = dict.fromkeys(needed if is_partial else (), "")
     items = {item["artifact"]: item for item in built}
     known: dict[str, Any] = {name: {} for name in (*available, *items)}
-    for name, _, label in (entry.partition("=") for entry in args.reuse):
-        wanted[resolve_artifact_name(name, known)] = label
+    reused = {
+        resolve_artifact_name(name, known): label
+        for name, _, label in (entry.partition("=") for entry in args.reuse)
+    }
+    wanted.update(reused)
     repositories = {item["uri"] for item in built if item["kind"] == "image"}
     for name, label in wanted.items():
         if name in items:
@@ -186,14 +189,26 @@ def complete_release_items(
         if label or not is_replaced:
             items[name] = item
             client.console.info(f"Reusing {name} {item['version']}.")
-    if is_partial and all(item["kind"] != "chart" for item in items.values()):
+    if is_rerun or not is_partial:
+        return list(items.values())
+    return select_for_helm(
+        items, {*reused, *(item["artifact"] for item in built)}, args.environment
+    )
+
+
+def select_for_helm(
+    items: dict[str, dict[str, Any]], named: set[str], environment: str
+) -> list[dict[str, Any]]:
+    """Leave the deployed versions to the server, unless the command names a chart."""
+    charts = {name for name, item in items.items() if item["kind"] == "chart"}
+    if not charts:
         raise CommandError(
             EXIT_FAILURE,
-            f"No release was created, because {args.environment} is deployed with Helm and has no "
+            f"No release was created, because {environment} is deployed with Helm and has no "
             "chart yet. Import the installed release, or register a chart and add --reuse "
             "NAME=VERSION.",
         )
-    return list(items.values())
+    return [item for name, item in items.items() if name in named or charts & named]
 
 
 def is_helm_target(client: ApiClient, environment_path: str) -> bool:
@@ -208,13 +223,14 @@ def is_helm_target(client: ApiClient, environment_path: str) -> bool:
 
 def list_reusable_versions(
     client: ApiClient, environment_path: str, version: str
-) -> tuple[dict[str, str], list[str]]:
-    """Return the deployed versions by artifact, and the artifacts that Helm needs again.
+) -> tuple[dict[str, str], list[str], bool]:
+    """Return the deployed versions by artifact, those that Helm needs again, and whether it is a rerun.
 
     A deployed model stays without being released. If an earlier run created the release, both are its items.
     """
     releases = client.get(f"{client.project_path}releases/", version=version)["results"]
-    if version and releases:
+    is_rerun = bool(version and releases)
+    if is_rerun:
         items = needed = client.get(f"releases/{releases[0]['id']}/")["items"]
     else:
         environment = client.get(environment_path)
@@ -225,9 +241,8 @@ def list_reusable_versions(
             if statuses.get(row["artifact"]) != "not_applied"
         ]
         needed = [item for item in items if item["kind"] not in ("model", "prompt")]
-    return {item["artifact"]: item["version"] for item in items}, [
-        item["artifact"] for item in needed
-    ]
+    available = {item["artifact"]: item["version"] for item in items}
+    return available, [item["artifact"] for item in needed], is_rerun
 
 
 def get_release(client: ApiClient, version: str) -> dict[str, Any]:

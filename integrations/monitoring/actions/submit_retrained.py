@@ -5,7 +5,6 @@ It is linked to the alert, and is withdrawn if the alert ends before the deploym
 
 from django.db import transaction
 from django.db.models import Q
-from django.utils.text import slugify
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
@@ -17,7 +16,7 @@ from integrations.monitoring.audit_events import MonitoringEvent
 from integrations.monitoring.models import MonitoringRule
 from integrations.monitoring.queue import has_version_to_submit
 from models_registry.models import RetrainingRequest
-from releases.actions.create_release import create_release
+from releases.actions.release_version import release_version
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.models import ChangeRequest, Release
 from releases.policy.baselines.effective import get_effective_policy
@@ -34,12 +33,8 @@ def submit_retrained_version(rule_id: int) -> None:
         return
     release: Release | DomainError
     try:
-        release = create_release(
-            version.artifact.project,
-            version=f"{slugify(version.reference)[:80]}-rt{retraining.pk}".lstrip("-_"),
-            artifact_versions=[version.pk],
-            notes=f"Retrained in {retraining.label}.",
-            by=get_system_user(),
+        release = release_version(
+            version, notes=f"Retrained in {retraining.label}.", by=get_system_user()
         )
     except DomainError as error:
         release = error

@@ -64,9 +64,9 @@ class Blocker(ReasonCode):
     )
     OUTDATED_ADDITIONS = (
         "outdated_additions",
-        "The chart or images that were added to a model are no longer the deployed ones.",
+        "The chart or images that were added to a release are not the deployed ones.",
         Actor.REQUESTER,
-        "Submit the model's release again.",
+        "Submit the release again.",
     )
     UNREVIEWED_DOWNGRADE = (
         "unreviewed_downgrade",

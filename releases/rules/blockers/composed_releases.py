@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from django.urls import reverse
 
 from releases.context.change import ChangeContext
+from releases.history.additions import lacks_chart
 from releases.models import ChangeKind
 from releases.reasons import Blocker, Reason
 
@@ -12,6 +13,7 @@ from releases.reasons import Blocker, Reason
 def check_composed_release(context: ChangeContext) -> Iterator[Reason]:
     release, environment = context.release, context.environment
     if release.composed_for_id is None:
+        yield from _check_missing_chart(context)
         return
     if release.composed_for_id != environment.pk:
         yield Blocker.COMPOSED_RELEASE(
@@ -33,11 +35,36 @@ def _check_additions(context: ChangeContext, added: set[int]) -> Iterator[Reason
     needed = context.target.needed_additions
     if added == {item.version_id for item in needed}:
         return
-    newer = sorted(f"{item.name} {item.label}" for item in needed if item.version_id not in added)
+    if not needed and context.past.deployments.current is None:
+        yield Blocker.OUTDATED_ADDITIONS(
+            "This request needs the chart of an import that is not deployed to {environment} yet.",
+            environment=context.environment.name,
+        ).with_advice("Complete the import of the live state. This request then continues.")
+        return
+    newer = sorted(item.label for item in needed if item.version_id not in added)
     reason = Blocker.OUTDATED_ADDITIONS(
         "This request would undo the deployment of {versions} to {environment}.",
         versions=", ".join(newer) or "another release",
         environment=context.environment.name,
     ).with_advice(f"Submit {context.sources[0]} again to deploy it with the deployed versions.")
+    yield _link_resubmission(context, reason)
+
+
+def _check_missing_chart(context: ChangeContext) -> Iterator[Reason]:
+    request = context.change_request
+    if request.kind == ChangeKind.ROLLBACK or request.imported:
+        return
+    if (
+        lacks_chart(context.versions, context.target.description)
+        and context.target.needed_additions
+    ):
+        reason = Blocker.OUTDATED_ADDITIONS(
+            "This request was submitted before {environment} had a chart.",
+            environment=context.environment.name,
+        ).with_advice(f"Submit {context.release} again to deploy it with the deployed chart.")
+        yield _link_resubmission(context, reason)
+
+
+def _link_resubmission(context: ChangeContext, reason: Reason) -> Reason:
     page = reverse("releases:new-change-request", args=[context.project.slug])
-    yield reason.with_link(f"{page}?again={context.change_request.number}", "Submit again")
+    return reason.with_link(f"{page}?again={context.change_request.number}", "Submit again")

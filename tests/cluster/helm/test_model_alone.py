@@ -42,7 +42,7 @@ def test_waiting_model_never_undoes_an_image(shop, chart, greeting, read, client
             simulate_change_request(content, scenario.staging, by=factories.admin()).blocking == []
         )
     deployed = deploy(scenario.request(release=first))
-    assert (deployed.release.version, greeting()) == ("fraud-1-staging", "s3://models/fraud/1/")
+    assert (deployed.release.version, greeting()) == ("fraud-1+1", "s3://models/fraud/1/")
 
     image, second = scenario.version(), release_model(shop, 2)
     ahead, waiting = (
@@ -95,7 +95,7 @@ def test_promotion_keeps_the_images_of_the_next_environment(shop, chart, real_cl
 
     staged = deploy(scenario.request(release=release_model(shop, 2)))
     promoted = deploy(scenario.request(release=staged.release, **production))
-    assert promoted.release.version == "fraud-2-production"
+    assert promoted.release.version == "fraud-2+2"
     assert promoted.number not in {row.number for row in replay(scenario.production).blocked}
     live = kubectl("get", "-n", namespace, "-ojson", "deployment/api").stdout
     assert image.digest in live

@@ -150,8 +150,8 @@ def test_server_completes_and_names_each_model_on_a_helm_target(run, environment
         assert status == 0, output
     releases = [row.release for row in ChangeRequest.objects.order_by("number")[1:]]
     assert [(row.version, row.items.count()) for row in releases] == [
-        ("fraud-1-staging", 3),
-        ("fraud-2-staging", 3),
+        ("fraud-1+1", 3),
+        ("fraud-2+1", 3),
     ]
     assert "/change-requests/CR-" in run("wait", "--version", "fraud-2", "--timeout", "1")[1]
 
@@ -164,7 +164,7 @@ def test_ship_on_a_helm_target_does_not_release_other_deployed_models(run, envir
     environments.set_executor("helm", cluster=cluster, namespace="shop", helm_release="shop")
     status, output = run("ship", "staging", "--version", "2.0", "--reuse", "payments-api")
     assert status == 0, output
-    assert set(Release.objects.get(version="2.0").artifact_versions.all()) == {chart, image}
+    assert set(Release.objects.get(version="2.0+1").artifact_versions.all()) == {chart, image}
 
 
 def test_rollback_restores_the_model_and_the_image(run, environments):

@@ -43,8 +43,10 @@ def test_helm_release_keeps_the_deployed_chart_and_other_images(run, scenario):
     first, again = (run("ship", "staging", "--artifact", API) for _ in range(2))
 
     assert "Reusing shop-chart 3." in first.stdout, first.stderr
-    assert get_items("1.4.2") == {"payments-api 1.4.2", "shop-chart 3", "worker 2"}
+    assert get_items("1.4.2") == {"payments-api 1.4.2"}
+    assert get_items("1.4.2+1") == {"payments-api 1.4.2", "shop-chart 3", "worker 2"}
     assert again.returncode == first.returncode
+    assert Release.objects.get(version="1.4.2+1").change_requests.count() == 1
 
 
 @requires_registry
