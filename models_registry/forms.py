@@ -1,4 +1,4 @@
-"""Forms for registries, findings and retraining. Actions validate the business rules."""
+"""Forms for findings and retraining. Actions validate the business rules."""
 
 from typing import Any, Final
 
@@ -8,69 +8,18 @@ from catalog.secrets.fields import CredentialField
 from common.http.url_fields import URLFormField
 from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH
 from models_registry.models import Finding, RetrainingTrigger, TriggerKind
-from models_registry.models.registry_kind import RegistryKind
 from models_registry.retraining.rules import MAX_TEXT_LENGTH
 
 SECONDS_PER_HOUR: Final = 3600
 PLAIN_TEXT_ATTRS: Final = {"autocapitalize": "off", "spellcheck": "false"}
 
 
-class RegistryForm(forms.Form):
-    tracking_url = URLFormField(
-        max_length=500,
-        assume_scheme="https",
-        label="URL",
-    )
-    workspace = forms.CharField(
+class AliasForm(forms.Form):
+    alias = forms.CharField(
         required=False,
-        max_length=63,
-        help_text="Only for a server with workspaces. Add one registry for each workspace.",
+        max_length=100,
+        help_text="Such as champion. Leave it empty if no client loads models by alias.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    name_pattern = forms.CharField(
-        max_length=500,
-        initial="*",
-        label="Model name patterns",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    credentials = CredentialField(label="Credentials", purpose="model-registry", required=False)
-    webhook_secret = CredentialField(
-        label="Webhook secret",
-        purpose="model-registry-webhook",
-        required=False,
-        help_text="Leave empty to disable webhooks and rely on the periodic sync.",
-    )
-    is_active = forms.BooleanField(required=False, initial=True, label="Enable sync")
-
-    def __init__(self, data: Any = None, *, product: RegistryKind, **options: Any) -> None:
-        super().__init__(data, **options)
-        self.fields["tracking_url"].help_text = product.url_help
-        self.fields["name_pattern"].help_text = product.pattern_help
-        self.fields["credentials"].required = product.needs_credentials
-        self.fields["credentials"].help_text = f"Enter {product.credentials_help}."
-        if not product.has_webhooks:
-            del self.fields["webhook_secret"]
-        if not product.has_workspaces:
-            del self.fields["workspace"]
-        # Some services have tracking URIs that are not URLs.
-        if message := product.describe_unsupported(self.data.get("tracking_url", "")):
-            self.fields["tracking_url"].error_messages["invalid"] = message
-
-
-class NewRegistryForm(RegistryForm):
-    name = forms.CharField(
-        max_length=63,
-        help_text="Lowercase letters, digits and hyphens, such as main. Cannot be changed later.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-
-    field_order = (
-        "name",
-        "tracking_url",
-        "workspace",
-        "name_pattern",
-        "credentials",
-        "webhook_secret",
     )
 
 

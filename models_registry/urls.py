@@ -2,7 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path
 
-from models_registry.views import models, registries, retraining
+from models_registry.views import aliases, models, registries, retraining
 
 app_name = "models_registry"
 
@@ -32,6 +32,16 @@ urlpatterns: list[URLPattern | URLResolver] = [
         f"{PROJECT_PATH}new-model-registry/",
         registries.NewRegistryPage.as_view(),
         name="new-registry",
+    ),
+    path(
+        f"{PROJECT_PATH}model-registries/models/",
+        registries.ModelListFragment.as_view(),
+        name="model-list",
+    ),
+    path(
+        f"{PROJECT_PATH}environments/<slug:name>/model-alias/",
+        aliases.ModelAliasPage.as_view(),
+        name="model-alias",
     ),
     path(REGISTRY_PATH, registries.RegistryPage.as_view(), name="registry"),
     path(f"{REGISTRY_PATH}live/", registries.SyncStatusFragment.as_view(), name="registry-live"),

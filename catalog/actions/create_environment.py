@@ -45,7 +45,7 @@ def create_environment(
         InvalidInput: a field is invalid.
         AlreadyExists: the name or the position is taken.
         InvalidState: the project is archived.
-        ApprovalRequired: its default model alias is that of another project's protected environment.
+        ApprovalRequired: it changes which model alias a protected environment shares.
     """
     project = lock_row(project)
     require_permission(Permission.MANAGE_PROJECT, by, project)

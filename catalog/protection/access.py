@@ -1,5 +1,6 @@
 """Which grants of access could weaken a protected environment. Revoking access never does."""
 
+import json
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
@@ -8,6 +9,8 @@ from django.db.models import Q
 from audit.entries.timestamps import format_utc
 from catalog.db.locking import lock_projects
 from catalog.models import (
+    ArtifactKind,
+    ArtifactVersion,
     Deputy,
     Environment,
     IdentityKind,
@@ -256,7 +259,25 @@ def review_identity_addition(
             before={},
             after={"identity": value},
             also_affects=reviewed,
+            scope=_build_trainer_scope(person, value) if kind == IdentityKind.MLFLOW else Q(),
         )
+
+
+def _build_trainer_scope(person: User, name: str) -> Q:
+    """Select the environments whose projects have the account as a member, or a version by that name.
+
+    MLflow's client reports any name that it is given, so linking one in advance gains nothing. Other
+    registries authenticate their names, which have a prefix.
+    """
+    if ":" in name:
+        return Q()
+    versions = ArtifactVersion.objects.filter(
+        artifact__kind__in=[ArtifactKind.MODEL, ArtifactKind.PROMPT],
+        authors__icontains=json.dumps(name, ensure_ascii=False),
+    )
+    return Q(project__in=Project.objects.visible_to(person)) | Q(
+        project__in=versions.values("artifact__project")
+    )
 
 
 def review_identity_removal(person: User, value: str) -> None:
@@ -273,9 +294,11 @@ def _review_identity(
     before: dict[str, str],
     after: dict[str, str],
     also_affects: Iterable[Environment] = (),
+    scope: Q | None = None,
 ) -> None:
     approves_in = get_permitted_environment_ids(approver, Permission.APPROVE_CHANGE)
-    if affected := [*Environment.objects.protected().filter(pk__in=approves_in), *also_affects]:
+    controlled = Environment.objects.protected().filter(scope or Q(), pk__in=approves_in)
+    if affected := [*controlled, *also_affects]:
         require_second_approver(
             summary=summary,
             before={person.username: before} if before else {},

@@ -5,13 +5,17 @@ to know which destinations its write affects.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any
+from typing import Any, Final
 
-from catalog.models import Environment, Project, User
+from catalog.models import ConfigChange, Environment, Project, User
 from catalog.permissions import GlobalPermission, Permission
+from catalog.protection.arguments import encode
 from catalog.protection.overlaps import DESTINATION_SOURCE, Overlap
 from catalog.protection.required_protection import apply_required_protection
-from catalog.protection.review import require_second_approver
+from catalog.protection.review import close_proposals, is_replaying, require_second_approver
+
+_SHARING_SUMMARY: Final = "Share a deployment destination between projects"
+_DESTINATIONS_FIELD: Final = "shared destinations"
 
 
 class DestinationCheck:
@@ -44,6 +48,7 @@ class DestinationCheck:
                 baseline, which needs a review even without a protected environment.
             reconsider: selects existing overlaps with protected environments that need a review too.
         """
+        self._source.drop_unused_claims(self._project_ids)
         overlaps = [
             overlap
             for overlap in self._source.find_overlaps(self._project_ids)
@@ -60,7 +65,7 @@ class DestinationCheck:
             # The other project's reviewer suffices for an environment that has nothing to lose yet.
             in_use = filter(self._source.has_deployments, affected - foreign)
             require_second_approver(
-                summary="Share a deployment destination between projects",
+                summary=_SHARING_SUMMARY,
                 before={},
                 after=shared,
                 permission=permission,
@@ -80,6 +85,31 @@ class DestinationCheck:
         apply_required_protection(involved, by=by)
 
 
+def cancel_sharing_proposals(
+    project_id: int, description: str, reason: str, *, subject: Environment | None = None
+) -> None:
+    """Close a project's pending requests to share a destination, after it has chosen differently.
+
+    Args:
+        description: the beginning of the destination's description.
+        subject: only close the requests that change this environment.
+    """
+    if is_replaying():
+        return  # an approved request is not a different choice
+    changes = ConfigChange.objects.pending().filter(
+        summary=_SHARING_SUMMARY, diff__contains=[{"project": project_id}]
+    )
+    if subject is not None:
+        changes = changes.filter(arguments__0__0=encode(subject))
+    matching = [
+        change.pk
+        for change in changes
+        for row in change.diff
+        if row["field"] == _DESTINATIONS_FIELD and row["after"].startswith(description)
+    ]
+    close_proposals(ConfigChange.objects.pending().filter(pk__in=matching), reason)
+
+
 def _describe(overlaps: Collection[Overlap], project: Project | None) -> dict[str, Any]:
     """Name environments only if all of them are in the project whose members see the diff."""
     if not overlaps:
@@ -87,7 +117,7 @@ def _describe(overlaps: Collection[Overlap], project: Project | None) -> dict[st
     ends = {end for overlap in overlaps for end in (overlap.environment, overlap.other)}
     is_local = project is not None and {end.project_id for end in ends} == {project.pk}
     return {
-        "shared destinations": ", ".join(sorted({overlap.description for overlap in overlaps})),
+        _DESTINATIONS_FIELD: ", ".join(sorted({overlap.description for overlap in overlaps})),
         "shared by": ", ".join(sorted(end.name for end in ends))
         if is_local
         else f"{len(ends)} environments",

@@ -35,6 +35,9 @@ class DestinationSource(Protocol):
     def find_overlaps(self, project_ids: Collection[int]) -> set[Overlap]:
         """Return the overlaps of the projects' environments with any other environment."""
 
+    def drop_unused_claims(self, project_ids: Collection[int]) -> None:
+        """Drop the unused defaults that would make two projects share a destination."""
+
     def refresh(self, environment: Environment) -> None:
         """Read again those destinations that depend on another system, if it responds quickly."""
 

@@ -198,11 +198,18 @@ def find_proposals(action: str, subject: Model) -> QuerySet[ConfigChange]:
 
 
 def cancel_proposals(action: str, subject: Model, reason: str) -> None:
-    """Close the pending calls that can no longer be applied, in the caller's transaction.
+    """Close the pending calls that can no longer be applied, in the caller's transaction."""
+    close_proposals(find_proposals(action, subject), reason)
 
-    One that a reviewer is deciding on is left to that decision, which waits for the caller's locks.
-    """
-    changes = find_proposals(action, subject).select_for_update(no_key=True, skip_locked=True)
+
+def is_replaying() -> bool:
+    """Return whether the running action applies an approved change."""
+    return _replay.get() is not None
+
+
+def close_proposals(changes: QuerySet[ConfigChange], reason: str) -> None:
+    """One that a reviewer is deciding on is left to that decision, which waits for the caller's locks."""
+    changes = changes.select_for_update(no_key=True, skip_locked=True)
     if replay := _replay.get():
         changes = changes.exclude(pk=replay.change_id)
     for change in changes:

@@ -20,6 +20,7 @@ from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes.workloads import WORKLOADS, WorkloadBindingType
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import ModelBinding, ReferenceForm, Target, WorkloadBinding
+from deployments.protection.aliases import drop_unneeded_alias
 from deployments.protection.targets import describe_binding, describe_target, review_target_change
 from deployments.targets.change_lock import lock_target, require_no_deployment_in_progress
 from deployments.targets.model_bindings import check_model_binding, save_model_binding
@@ -74,6 +75,8 @@ def add_binding(
         if spec.env_var
         else _bind_workload(target, artifact, kind, spec)
     )
+    if artifact.kind in SCHEMES:
+        drop_unneeded_alias(target.environment)
     review_target_change(
         target,
         destinations,

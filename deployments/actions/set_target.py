@@ -1,5 +1,6 @@
 """Set or replace an environment's deployment target."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,6 +15,7 @@ from catalog.protection.review import reviewed_action
 from common.governance import Safeguard, governed
 from deployments.admission.location import check_target_change
 from deployments.audit_events import DeploymentEvent
+from deployments.delivery.plan import BY_ALIAS_OPTION, MODEL_VALUES_OPTION
 from deployments.errors import InvalidTarget
 from deployments.executors.port import Executor
 from deployments.executors.registry import get_executors, target_fields
@@ -21,6 +23,7 @@ from deployments.executors.secrets import bind_target_secrets
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import Target
 from deployments.observation.location import get_watched_location
+from deployments.protection.aliases import claim_default_alias, drop_unneeded_alias
 from deployments.protection.files import scan_before_saving
 from deployments.protection.repositories import identify_before_saving
 from deployments.protection.targets import describe_target, review_target_change
@@ -82,6 +85,7 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     target.polled_at = None
     target.save()
     executor.after_save(target)
+    _update_alias(target, before)
     review_target_change(
         target,
         destinations,
@@ -102,6 +106,15 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     queue_connection_test(target)
     enqueue_environment_reevaluation(environment.pk)
     return target
+
+
+def _update_alias(target: Target, before: Mapping[str, Any]) -> None:
+    """A target that begins to load a model by alias needs one, and one that names versions does not."""
+    added = {name for name, value in target.options.items() if value and name not in before}
+    if BY_ALIAS_OPTION in added:
+        claim_default_alias(target.environment)
+    elif MODEL_VALUES_OPTION in added:
+        drop_unneeded_alias(target.environment)
 
 
 def _get_executor(kind: str) -> Executor:

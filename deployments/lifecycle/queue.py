@@ -11,9 +11,9 @@ from django.utils import timezone
 from catalog.workers import enqueue
 from common.db.compiled_query import compiled_query, compiled_values
 from deployments.models import Deployment, DeploymentState
-from models_registry.models import ModelVersion
+from models_registry.models import ModelVersion, SyncResult
 from releases.changes.queue import DEPLOY_TASK
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, StateItem
 from releases.states import OPEN_STATES, PIPELINE_EXECUTOR, ChangeRequestState
 
 REEVALUATE_ENVIRONMENT_TASK = "releases.reevaluate_environment"
@@ -110,7 +110,8 @@ def _busy_environments(cutoff: datetime) -> QuerySet[Deployment, Any]:
 def get_models_to_deploy(number: int) -> list[ModelVersion]:
     """Return the model versions in the change request, if it is about to be deployed.
 
-    Versions from a disabled registry are excluded, because it must not be contacted.
+    Versions from a disabled registry are excluded, because it must not be contacted. So are versions
+    that are deployed already, while their registry is failing: the check would only wait for a timeout.
     """
     return _load_models_to_deploy(number, _get_run_cutoff())
 
@@ -119,8 +120,13 @@ def get_models_to_deploy(number: int) -> list[ModelVersion]:
 def _load_models_to_deploy(number: int, cutoff: datetime) -> QuerySet[ModelVersion]:
     queued = ChangeRequest.objects.queued().filter(pk=number)
     releases = queued.exclude(environment_id__in=_busy_environments(cutoff)).values("release_id")
+    deployed = StateItem.objects.deployed().filter(environment__change_requests=number)
+    is_skipped = Q(
+        model__registry__sync__result=SyncResult.ERRORED,
+        artifact_version__in=deployed.values("version"),
+    )
     return ModelVersion.objects.filter(
-        artifact_version__releases__in=releases, model__registry__is_active=True
+        ~is_skipped, artifact_version__releases__in=releases, model__registry__is_active=True
     ).order_by("pk")
 
 

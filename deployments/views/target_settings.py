@@ -15,6 +15,8 @@ from deployments.targets.connection_test import is_testable
 from deployments.targets.importing.permissions import IMPORT_PERMISSIONS
 from deployments.targets.model_offers import list_model_offers
 from deployments.targets.unbound_containers import get_unbound_containers
+from models_registry.models.alias import ALIAS_EXECUTOR
+from models_registry.sync.aliases import get_environment_alias
 
 
 def get_target_settings_url(environment: Environment) -> str:
@@ -73,8 +75,13 @@ class TargetSettingsPage(BaseTargetPage):
         variables = target.get_model_bindings()
         names = [binding.artifact_name for binding in variables]
         models = {row.name: row for row in self.project.artifacts.filter(name__in=names)}
+        has_alias_setting = target.executor != ALIAS_EXECUTOR and any(
+            registry.product.has_aliases for registry in self.project.model_registries.all()
+        )
         return {
             **super().get_context(),
+            "has_alias_setting": has_alias_setting,
+            "model_alias": get_environment_alias(self.environment) if has_alias_setting else "",
             "target_fields": [
                 (field.label, value) for field in shown if (value := field.display(target))
             ],

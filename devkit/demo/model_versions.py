@@ -133,7 +133,9 @@ def create_demo_registry(project: Project, *, by: User) -> Registry:
     remote = RemoteModel(
         MODEL_NAME, created_at=timezone.now(), description="Scores consumer loan applications."
     )
-    import_registered_models(registry, [remote], holder=_HOLDER, by=get_system_user())
+    import_registered_models(
+        registry, [remote], read_since=timezone.now(), holder=_HOLDER, by=get_system_user()
+    )
     release_sync_lease(registry, holder=_HOLDER)
     return registry
 

@@ -5,7 +5,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.db.locking import lock_row
 from catalog.db.validation import format_field_changes
-from catalog.models import User, UserKind
+from catalog.models import Environment, User, UserKind
 from catalog.permissions import Permission, require_permission
 from catalog.protection.destinations import DestinationCheck
 from catalog.protection.review import reviewed_action
@@ -18,10 +18,13 @@ from models_registry.actions.create_registry import (
     validate_registry,
 )
 from models_registry.audit_events import ModelEvent
+from models_registry.clients.naming import matches_patterns
 from models_registry.clients.secrets import get_registry_secret_refs
 from models_registry.models import Registry, Sync
 from models_registry.models.registry import REGISTRY_SETTINGS
+from models_registry.sync.aliases import get_environment_alias
 from models_registry.sync.queue import enqueue_registry_sync
+from models_registry.sync.shared_aliases import cancel_alias_sharing
 from models_registry.sync.status_tags import retry_status_tags
 
 
@@ -41,6 +44,7 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     require_permission(Permission.MANAGE_PROJECT, by, project)
     before = {name: getattr(registry, name) for name in REGISTRY_SETTINGS}
     old_refs = get_registry_secret_refs(registry)
+    old_patterns = registry.model_patterns
     old_location = (registry.tracking_url, registry.effective_workspace)
     apply_registry_spec(registry, spec)
     if registry.tracking_url != before["tracking_url"]:
@@ -63,14 +67,17 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     is_weakened = is_moved or ("is_active" in changed and not registry.is_active)
     # The launcher, as the system user, gives the demo's registry a new port at each start.
     needs_review = is_weakened and by.kind != UserKind.SYSTEM
+    unfollowing = _find_unfollowing(registry, old_patterns)
     destinations.review(
         summary=f"Change the model registry {registry.name}",
         before=before,
         after={name: getattr(registry, name) for name in REGISTRY_SETTINGS},
         project=project,
-        environments=project.environments.protected() if needs_review else (),
+        environments=project.environments.protected() if needs_review else unfollowing,
         by=by,
     )
+    if "name_pattern" in changed:
+        cancel_alias_sharing(project.pk)
     # A running sync uses the old settings. Revoke its lease so that its results are discarded.
     Sync.objects.filter(registry=registry).update(
         pages={}, due_at=timezone.now(), lease_holder="", lease_until=None
@@ -86,6 +93,20 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     )
     enqueue_registry_sync(registry.pk)
     return registry
+
+
+def _find_unfollowing(registry: Registry, old_patterns: str) -> list[Environment]:
+    """Return the protected environments that would leave a model's alias for other projects to move."""
+    dropped = [
+        model
+        for model in registry.models.filter(gone_at=None)
+        if matches_patterns(model.name, old_patterns)
+        and not matches_patterns(model.name, registry.model_patterns)
+    ]
+    if not (dropped and registry.product.has_aliases):
+        return []
+    in_use = registry.project.environments.protected().filter(states__isnull=False).distinct()
+    return [row for row in in_use if get_environment_alias(row)]
 
 
 def _format_value(value: object) -> object:

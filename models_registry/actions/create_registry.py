@@ -26,6 +26,7 @@ from models_registry.errors import InvalidRegistry
 from models_registry.models import Registry, Sync
 from models_registry.models.registry_kind import DEFAULT_KIND, get_registry_kinds
 from models_registry.sync.queue import enqueue_registry_sync
+from models_registry.sync.shared_aliases import cancel_alias_sharing
 
 MAX_PATTERNS = 50
 
@@ -88,6 +89,7 @@ def create_registry(
         project=project,
         by=by,
     )
+    cancel_alias_sharing(project.pk)
     Sync.objects.create(registry=registry)
     record(
         ModelEvent.REGISTRY_CREATED,
@@ -126,7 +128,7 @@ def validate_registry(registry: Registry, *extra_fields: str) -> None:
     Raises:
         InvalidRegistry, InvalidInput: A field is invalid.
     """
-    _validate_url(registry.tracking_url)
+    validate_url(registry.tracking_url)
     check_fields(
         registry,
         *extra_fields,
@@ -165,7 +167,7 @@ def _validate_for_product(registry: Registry) -> None:
         )
 
 
-def _validate_url(url: str) -> None:
+def validate_url(url: str) -> None:
     """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
     try:
         host = check_url(url)

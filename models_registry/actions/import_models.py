@@ -1,6 +1,7 @@
 """Import registered models as artifacts and record changes to them."""
 
 from collections.abc import Sequence
+from datetime import datetime
 
 from django.db import transaction
 from django.db.models import Q
@@ -20,7 +21,6 @@ from models_registry.models.alias import ALIAS_TARGET_REGISTRY_KIND
 from models_registry.sync.aliases import (
     find_environment_by_alias,
     get_alias_target_id,
-    get_last_alias_update,
 )
 from models_registry.sync.artifact_names import set_registry_names, update_artifact_names
 from models_registry.sync.deletion_findings import escalate_deletion_findings
@@ -28,14 +28,15 @@ from models_registry.sync.findings import open_model_finding
 from models_registry.sync.leases import lock_leased_sync
 from models_registry.sync.prompts.tags import get_artifact_kind
 from models_registry.sync.queue import MESSAGE_TTL_SECONDS, POLL_TARGET_TASK
+from models_registry.sync.shared_aliases import find_foreign_owners, is_moved_by_gatehouse
 
 
 @governed(Safeguard.SYSTEM_ONLY)
 @transaction.atomic(durable=True)
 def import_registered_models(
-    registry: Registry, seen: Sequence[RemoteModel], *, holder: str, by: User
+    registry: Registry, seen: Sequence[RemoteModel], *, read_since: datetime, holder: str, by: User
 ) -> None:
-    """Create or update the given models. Idempotent.
+    """Create or update the given models, which were read after ``read_since``. Idempotent.
 
     Raises:
         LeaseLost: Another worker is syncing the registry.
@@ -55,7 +56,7 @@ def import_registered_models(
         if row is None:
             _create_model(registry, remote_model, by=by)
         elif row.fingerprint != remote_model.fingerprint:
-            _update_model(row, remote_model, by=by)
+            _update_model(row, remote_model, read_since=read_since, by=by)
 
 
 @governed(Safeguard.SYSTEM_ONLY)
@@ -153,7 +154,9 @@ def _create_model(registry: Registry, remote: RemoteModel, *, by: User) -> Regis
     return model
 
 
-def _update_model(model: RegisteredModel, remote: RemoteModel, *, by: User) -> None:
+def _update_model(
+    model: RegisteredModel, remote: RemoteModel, *, read_since: datetime, by: User
+) -> None:
     before, changed = dict(model.aliases), []
     if model.description != remote.description:
         changed.append("description")
@@ -167,23 +170,30 @@ def _update_model(model: RegisteredModel, remote: RemoteModel, *, by: User) -> N
             changed.append(
                 f"alias {alias} from {before.get(alias, 'none')} to {remote.aliases.get(alias, 'none')}"
             )
-            _check_alias_change(model, alias, old_version, now, by=by)
+            _check_alias_change(model, alias, old_version, now, read_since=read_since, by=by)
     if changed:
         record(ModelEvent.MODEL_CHANGED, subject=model, by=by, what=", ".join(changed))
 
 
 def _check_alias_change(
-    model: RegisteredModel, alias: str, old_version: int | None, now: int | None, *, by: User
+    model: RegisteredModel,
+    alias: str,
+    old_version: int | None,
+    now: int | None,
+    *,
+    read_since: datetime,
+    by: User,
 ) -> None:
-    """Open a finding unless Gatehouse requested the alias change, or an alias target reports it."""
+    """Open a finding unless Gatehouse changed the alias, or reports the change elsewhere."""
     environment = find_environment_by_alias(model, alias)
     target_id = get_alias_target_id(environment) if environment else None
     if target_id is not None and model.registry.kind == ALIAS_TARGET_REGISTRY_KIND:
         enqueue_task(POLL_TARGET_TASK, target_id, expires=MESSAGE_TTL_SECONDS)
         return
-    last_order = get_last_alias_update(model, alias)
-    if last_order is not None and last_order.version.number == now:
+    if is_moved_by_gatehouse(model, alias, now, read_since=read_since):
         return
+    if environment is None and find_foreign_owners(model, alias):
+        return  # the owner's project gets the finding
     if old_version is None:
         kind, change = FindingKind.ALIAS_SET, f"was set to version {now}"
     elif now is None:

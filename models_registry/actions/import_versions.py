@@ -66,7 +66,7 @@ def import_versions(
         if is_new and row.stage == PRODUCTION_STAGE:  # registered and promoted between two syncs
             open_stage_finding(row, "", row.stage, by=by)
         link_retraining_request(row, by=by)
-        check_status_tags(row, {})
+        check_status_tags(row, tags[row.model.name, row.number], {})
     if rows:
         enqueue_file_scan(registry.pk)
     return len(rows)

@@ -12,11 +12,14 @@ from common.governance import Safeguard, governed
 from models_registry.audit_events import ModelEvent
 from models_registry.models import AliasOrder, EnvironmentAlias
 from models_registry.sync.aliases import (
-    describe_shared_alias,
     get_alias_target_id,
     get_environment_alias,
-    lock_aliases,
     supersede_alias_update,
+)
+from models_registry.sync.shared_aliases import (
+    cancel_alias_sharing,
+    describe_shared_alias,
+    lock_aliases,
 )
 
 
@@ -38,10 +41,10 @@ def set_environment_alias(environment: Environment, alias: str, *, by: User) -> 
     environment = lock_row(environment)
     require_permission(Permission.MANAGE_PROJECT, by, environment.project)
     row = EnvironmentAlias.objects.filter(environment=environment).first()
-    if row is not None and row.alias == alias:
+    if row is not None and row.alias == alias and not row.is_unclaimed:
         return row
     row = row or EnvironmentAlias(environment=environment)
-    row.alias = alias
+    row.alias, row.is_unclaimed = alias, False
     check_fields(row, "alias")
     if get_alias_target_id(environment) is not None:
         raise InvalidState(
@@ -61,6 +64,7 @@ def set_environment_alias(environment: Environment, alias: str, *, by: User) -> 
         environments=[environment] if environment.protected else [],
         by=by,
     )
+    cancel_alias_sharing(environment.project_id, environment)
     record(ModelEvent.ALIAS_CHOSEN, subject=environment, by=by, alias=alias or "none")
     orders = AliasOrder.objects.idle().filter(environment=environment).exclude(alias=alias)
     related = orders.select_related("model__registry__project", "version", "environment")

@@ -65,7 +65,7 @@ def _update_version(row: ModelVersion, remote: RemoteVersion, *, by: User) -> No
     previous_tag = get_retraining_tag(row)
     previous_tags = row.tags
     update_live_fields(row, remote)
-    check_status_tags(row, previous_tags)
+    check_status_tags(row, remote.tags, previous_tags)
     row.save(update_fields=["status", "stage", "description", "tags", "fingerprint", "gone_at"])
     if changed:
         record(ModelEvent.VERSION_CHANGED, subject=row, by=by, what=", ".join(changed))

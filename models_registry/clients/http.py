@@ -40,6 +40,9 @@ class HttpClient:
         url: The registry's URL. ``authorization`` is sent only to its scheme, host and port.
         explain: Returns the error for a product's own failure responses, or None for the default.
         observe: Is called with every response.
+        headers: Sent wherever ``authorization`` would be.
+        ca_file: Path of a PEM CA bundle. Empty to use the default CAs.
+        timeout: Seconds for each read and for a whole JSON response, where a user is waiting.
     """
 
     label: str
@@ -47,10 +50,14 @@ class HttpClient:
     authorization: str = field(default="", repr=False)
     explain: Callable[[requests.Response], RegistryError | None] = lambda _: None
     observe: Callable[[requests.Response], None] = lambda _: None
+    headers: Mapping[str, str] = field(default_factory=dict)
+    ca_file: str = ""
+    timeout: float | None = None
 
     def fetch_json(self, url: str, body: Mapping[str, Any] | None = None) -> tuple[Any, str]:
         """Return the parsed response and the next page's URL, if any. With a body, send a POST."""
-        content, deadline = bytearray(), time.monotonic() + RESPONSE_TIMEOUT_SECONDS
+        content = bytearray()
+        deadline = time.monotonic() + (self.timeout or RESPONSE_TIMEOUT_SECONDS)
         with self._open(url, body) as response:
             for chunk in response.iter_content(_CHUNK_BYTES):
                 content += chunk
@@ -93,15 +100,17 @@ class HttpClient:
     def _follow_redirects(
         self, session: requests.Session, url: str, body: Mapping[str, Any] | None
     ) -> requests.Response:
+        headers = {"Authorization": self.authorization} if self.authorization else {}
         for _ in range(MAX_REDIRECTS + 1):
             check_url(url)
-            is_own = self.authorization and urlsplit(url)[:2] == urlsplit(self.url)[:2]
+            is_own = urlsplit(url)[:2] == urlsplit(self.url)[:2]
             response = session.request(
                 "GET" if body is None else "POST",
                 url,
                 json=body,
-                headers={"Authorization": self.authorization} if is_own else {},
-                timeout=TIMEOUT_SECONDS,
+                headers={**self.headers, **headers} if is_own else {},
+                timeout=self.timeout or TIMEOUT_SECONDS,
+                verify=self.ca_file or None,
                 allow_redirects=False,
                 stream=True,
             )

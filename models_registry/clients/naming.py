@@ -1,5 +1,6 @@
 """Match model names against patterns and derive artifact names from them."""
 
+import glob
 import hashlib
 import re
 import unicodedata
@@ -26,6 +27,11 @@ def matches_patterns(name: str, patterns: str) -> bool:
 def split_patterns(patterns: str) -> list[str]:
     """Split comma-separated patterns."""
     return [pattern.strip() for pattern in patterns.split(",") if pattern.strip()]
+
+
+def build_exact_pattern(name: str) -> str:
+    """Return the pattern for one name. A comma or an outer space can only be matched as any character."""
+    return re.sub(r",|^\s|\s$", "?", glob.escape(name))
 
 
 def build_artifact_name(registry: Registry, name: str) -> str:

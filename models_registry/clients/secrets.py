@@ -1,8 +1,10 @@
 """The secrets that registries and retraining triggers use."""
 
+from catalog.secrets.binding import is_secret_bound
 from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
+from catalog.secrets.stored import find_stored_secret
 from common.http.webhook_signing import SecretUnreadable
 from models_registry.clients.base import RegistryRejected
 from models_registry.models import Registry, RetrainingTrigger, TriggerKind
@@ -36,3 +38,15 @@ def load_registry_secret(registry: Registry, field: str) -> str:
         return read_secret(ref) if ref.name else ""
     except SecretUnreadable as error:
         raise RegistryRejected(str(error)) from error
+
+
+def load_bound_credentials(registry: Registry) -> str:
+    """Return an unsaved registry's credentials, without binding a file to a URL that is still being typed.
+
+    Raises:
+        RegistryRejected: The secret is missing or not bound to this project and host.
+    """
+    ref = get_registry_secret_refs(registry)["credentials"]
+    if ref.name and not (find_stored_secret(ref) or is_secret_bound(ref)):
+        raise RegistryRejected("A secret file can be read only after the registry is saved.")
+    return load_registry_secret(registry, "credentials")

@@ -29,6 +29,8 @@ class EnvironmentAlias(models.Model):
     )
     alias = models.CharField(max_length=100, blank=True, validators=[ALIAS_VALIDATOR])
     """Empty to set no alias for this environment."""
+    is_unclaimed = models.BooleanField(default=False, db_default=False)
+    """Whether Gatehouse, and not a user, left it empty. See ``deployments.protection.aliases``."""
 
     def __str__(self) -> str:
         return self.alias

@@ -9,6 +9,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Project
+from common.http.addresses import normalize_url
 from common.http.url_fields import URLField
 from common.leases import build_unleased_filter
 from models_registry.models.registry_kind import DEFAULT_KIND, RegistryKind, get_registry_kinds
@@ -105,6 +106,13 @@ class Registry(models.Model):
     def effective_workspace(self) -> str:
         """The workspace to compare with that of another registry on the same server."""
         return self.workspace or DEFAULT_WORKSPACE
+
+    @property
+    def location(self) -> str:
+        """The server and workspace, which are equal for registries that share their models."""
+        address = normalize_url(self.tracking_url)
+        is_default = self.effective_workspace == DEFAULT_WORKSPACE
+        return address if is_default else f"{address} in {self.workspace}"
 
     @property
     def model_patterns(self) -> str:

@@ -41,6 +41,8 @@ class RegistryKind(ABC):
     """Whether it verifies ``RemoteVersion.registered_by``. With ``trained_by``, that is a shared role."""
     has_webhooks: ClassVar[bool] = False
     has_workspaces: ClassVar[bool] = False
+    lists_models: ClassVar[bool] = False
+    """Whether it implements ``list_model_names``."""
 
     def describe_unsupported(self, url: str) -> str:
         """Return a message if the URL is that of an unsupported service. Makes no network calls."""
@@ -60,6 +62,14 @@ class RegistryKind(ABC):
     def get_model_patterns(self, patterns: str) -> str:
         """Return the part of ``Registry.name_pattern`` that model names are matched against."""
         return patterns
+
+    def list_model_names(self, registry: "Registry", secret: str) -> list[str]:
+        """Return the names that a form offers. Runs in a web process, and the registry is unsaved.
+
+        Raises:
+            RegistryError: The registry cannot be read.
+        """
+        raise NotImplementedError
 
     @abstractmethod
     def connect(self, registry: "Registry", secret: str) -> Any:

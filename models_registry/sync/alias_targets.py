@@ -9,6 +9,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.models import ArtifactVersion, Environment, get_system_user
 from models_registry.audit_events import ModelEvent
+from models_registry.clients.naming import matches_patterns
 from models_registry.models import (
     AliasOrder,
     EnvironmentAlias,
@@ -21,6 +22,7 @@ from models_registry.models import (
 )
 from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_TARGET_REGISTRY_KIND
 from models_registry.models.registry import DEFAULT_WORKSPACE
+from models_registry.sync.shared_aliases import cancel_alias_sharing
 
 _ALIAS_FINDINGS = (FindingKind.ALIAS_SET, FindingKind.ALIAS_MOVED, FindingKind.ALIAS_REMOVED)
 
@@ -38,7 +40,7 @@ def get_alias_models(environment: Environment) -> QuerySet[RegisteredModel]:
 def find_version_obstacles(
     environment: Environment, alias: str, versions: Sequence[ArtifactVersion]
 ) -> list[str]:
-    """Reject versions that were not imported, and models whose alias another project has set."""
+    """Reject versions that were not imported, and models whose alias is not this environment's to set."""
     elsewhere = (
         AliasOrder.objects.possibly_applied()
         .alias(workspace=_get_workspace("model__registry__workspace"))
@@ -56,19 +58,29 @@ def find_version_obstacles(
         .exclude(environment=environment)
     )
     imported = ModelVersion.objects.filter(model=OuterRef("pk"), artifact_version__in=versions)
+    own = AliasOrder.objects.filter(model=OuterRef("pk"), environment=environment)
     rows = (
         get_alias_models(environment)
         .filter(artifact__in=[version.artifact_id for version in versions])
         .annotate(workspace=_get_workspace("registry__workspace"))
-        .annotate(is_taken=Exists(elsewhere), is_imported=Exists(imported))
+        .annotate(is_taken=Exists(elsewhere), is_imported=Exists(imported), was_moved=Exists(own))
     )
-    return [
-        f"Another project deploys {row.name} with the alias {alias}. Choose another alias."
-        if row.is_taken
-        else f"This version of {row.name} was not imported from MLflow. Release an imported one."
-        for row in rows
-        if row.is_taken or not row.is_imported
-    ]
+    obstacles = []
+    for row in rows:
+        if row.is_taken:
+            obstacles.append(
+                f"Another project deploys {row.name} with the alias {alias}. Choose another alias."
+            )
+        elif not row.is_imported:
+            obstacles.append(
+                f"This version of {row.name} was not imported from MLflow. Release an imported one."
+            )
+        elif not (row.was_moved or matches_patterns(row.name, row.registry.model_patterns)):
+            obstacles.append(
+                f"The registry {row.registry.name} no longer selects {row.name}. Choose the model "
+                "in the registry's settings."
+            )
+    return obstacles
 
 
 def _get_workspace(field: str) -> Coalesce:
@@ -80,7 +92,10 @@ def hand_alias_to_target(environment: Environment, alias: str) -> None:
 
     Findings about the alias are resolved, because the target's readings report it from now on.
     """
-    EnvironmentAlias.objects.update_or_create(environment=environment, defaults={"alias": alias})
+    EnvironmentAlias.objects.update_or_create(
+        environment=environment, defaults={"alias": alias, "is_unclaimed": False}
+    )
+    cancel_alias_sharing(environment.project_id, environment)
     findings = Finding.objects.open().filter(
         environment=environment,
         kind__in=_ALIAS_FINDINGS,

@@ -2,8 +2,7 @@
 
 from collections.abc import Collection, Sequence
 
-from django.db import connection
-from django.db.models import Q, QuerySet
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -11,6 +10,7 @@ from catalog.models import ArtifactVersion, Environment, Tier, User, get_system_
 from catalog.models.project import EnvironmentQuerySet
 from common.db.compiled_query import compiled_query
 from models_registry.audit_events import ModelEvent
+from models_registry.clients.naming import matches_patterns
 from models_registry.models import (
     AliasOrder,
     AliasOrderState,
@@ -30,7 +30,19 @@ def get_environment_alias(environment: Environment) -> str:
     configured = EnvironmentAlias.objects.filter(environment=environment).first()
     if configured is not None:
         return configured.alias
-    others = _get_others(environment).select_related("model_alias", "target")
+    return _find_default_alias(environment)
+
+
+def get_alias_if_needed(environment: Environment) -> str:
+    """Like ``get_environment_alias``, but with the default in place of an unclaimed alias."""
+    configured = EnvironmentAlias.objects.filter(
+        environment=environment, is_unclaimed=False
+    ).first()
+    return _find_default_alias(environment) if configured is None else configured.alias
+
+
+def _find_default_alias(environment: Environment) -> str:
+    others = get_sibling_environments(environment).select_related("model_alias", "target")
     return _get_default_alias(environment, list(others))
 
 
@@ -84,34 +96,8 @@ def _has_alias_target(environment: Environment) -> bool:
     return hasattr(environment, "target") and environment.target.executor == ALIAS_EXECUTOR
 
 
-def _get_others(environment: Environment) -> EnvironmentQuerySet:
+def get_sibling_environments(environment: Environment) -> EnvironmentQuerySet:
     return Environment.objects.filter(project_id=environment.project_id).exclude(pk=environment.pk)
-
-
-def lock_aliases(environment: Environment) -> None:
-    """Keep the project's other environments from choosing an alias until the transaction ends."""
-    with connection.cursor() as cursor:
-        key = f"aliases:{environment.project_id}"
-        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [key])
-
-
-def describe_shared_alias(environment: Environment, alias: str, *, mirrored: bool = False) -> str:
-    """Return an error message if another environment, even a retired one, has the alias.
-
-    Args:
-        mirrored: the alias only follows deployments, so only an alias target conflicts with it.
-    """
-    may_have_it = Q(model_alias__alias=alias) | Q(model_alias=None)
-    if mirrored:
-        may_have_it &= Q(target__executor=ALIAS_EXECUTOR)
-    for other in _get_others(environment).filter(may_have_it).select_related("model_alias"):
-        is_candidate = alias in {CHAMPION_ALIAS, other.names[0]} or hasattr(other, "model_alias")
-        if is_candidate and get_environment_alias(other) == alias:
-            return (
-                f"The environment {other.name} uses the alias {alias}. Choose another alias, or "
-                f"change that of {other.name} first."
-            )
-    return ""
 
 
 def get_alias_target_id(environment: Environment) -> int | None:
@@ -152,23 +138,18 @@ def describe_pending_aliases(model: RegisteredModel) -> list[str]:
     return [message for order in newest if (message := _describe_order(order, model))]
 
 
-def get_serving_environments(version: ModelVersion) -> list[Environment]:
-    """Return the environments whose latest alias order is for this version."""
-    newest = (
-        AliasOrder.objects.filter(model_id=version.model_id)
-        .order_by("environment_id", "-pk")
-        .distinct("environment_id")
-        .select_related("environment__project")
-    )
-    return [order.environment for order in newest if order.version_id == version.pk]
-
-
 def find_moved_alias(version: ArtifactVersion, environment: Environment) -> str:
     """Return the alias that a deployment of the version moves, or an empty string."""
     models = RegisteredModel.objects.filter(versions__artifact_version=version)
     model = models.select_related("registry").first()
-    return (
-        get_environment_alias(environment) if model and model.registry.product.has_aliases else ""
+    return get_environment_alias(environment) if model and _has_alias(model, environment) else ""
+
+
+def _has_alias(model: RegisteredModel, environment: Environment) -> bool:
+    """A model that the name patterns no longer select keeps only the aliases that it already has."""
+    return model.registry.product.has_aliases and (
+        matches_patterns(model.name, model.registry.model_patterns)
+        or AliasOrder.objects.filter(model=model, environment=environment).exists()
     )
 
 
@@ -193,7 +174,7 @@ def queue_alias_updates(
         alias = get_environment_alias(environment)
         if get_alias_target_id(environment) is not None:
             _record_moved_alias(version, environment, alias, change_request)
-        elif alias and version.model.registry.product.has_aliases:
+        elif alias and _has_alias(version.model, environment):
             _create_order(version, environment, alias, change_request)
 
 

@@ -17,7 +17,7 @@ from models_registry.models import (
     Severity,
 )
 from models_registry.models.finding import PRODUCTION_STAGE
-from models_registry.sync.aliases import get_serving_environments
+from models_registry.sync.serving import get_serving_environments
 
 
 def open_model_finding(

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 from catalog.models import Environment, Tier, get_system_user
 from models_registry.models import Finding, FindingKind, ModelVersion, Severity
-from models_registry.sync.aliases import get_serving_environments
 from models_registry.sync.findings import open_model_finding, resolve_model_findings
+from models_registry.sync.serving import get_serving_environments
 
 
 def update_file_findings(

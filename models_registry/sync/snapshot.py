@@ -18,6 +18,7 @@ from models_registry.clients.base import (
 from models_registry.clients.metrics import get_series
 from models_registry.models import ModelVersion, RegisteredModel
 from models_registry.models.registry_kind import DEFAULT_KIND
+from models_registry.sync.status_tags import without_foreign_tags
 
 _MODEL_ID: Final = r"m-[A-Za-z0-9_-]{1,98}"
 _LOGGED_MODEL_SOURCE: Final = re.compile(rf"models:/({_MODEL_ID})")
@@ -63,7 +64,7 @@ def update_live_fields(row: ModelVersion, remote: RemoteVersion) -> None:
     """Copy the current values from the registry to the live fields."""
     row.status, row.stage = remote.status[:40], remote.stage[:40]
     row.description = remote.description
-    row.tags = _truncate_mapping(remote.tags, "tags", [])
+    row.tags = _truncate_mapping(without_foreign_tags(row, remote.tags), "tags", [])
     row.fingerprint = remote.fingerprint
 
 

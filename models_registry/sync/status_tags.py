@@ -1,5 +1,6 @@
 """The sync's side of the status tags, which ``releases.model_review.status_tags`` writes."""
 
+import re
 from collections.abc import Mapping
 from typing import Final
 
@@ -13,6 +14,8 @@ from models_registry.models import ModelVersion, Registry, StatusTagSync
 STATUS_TAG: Final = "gatehouse"
 """Short, because MLflow's version table cuts tag names after about twelve characters."""
 LINK_TAG: Final = "gatehouse.url"
+_WRITTEN_TAG: Final = re.compile(r"gatehouse(\.url|\.[^.]+\.(change_request|decision|url))?")
+"""The two above, and those that an alias target writes for each environment."""
 
 
 def build_version_link(pk: int) -> str:
@@ -20,7 +23,15 @@ def build_version_link(pk: int) -> str:
 
 
 def without_status_tags(tags: Mapping[str, str]) -> dict[str, str]:
-    return {key: value for key, value in tags.items() if key not in {STATUS_TAG, LINK_TAG}}
+    return {key: value for key, value in tags.items() if not _WRITTEN_TAG.fullmatch(key)}
+
+
+def without_foreign_tags(version: ModelVersion, tags: Mapping[str, str]) -> dict[str, str]:
+    """Leave out what Gatehouse may have written for another project, which names its environments."""
+    kept = without_status_tags(tags)
+    if len(kept) < len(tags) and owns_status_tags(version, tags):
+        kept |= {key: tags[key] for key in (STATUS_TAG, LINK_TAG) if key in tags}
+    return kept
 
 
 def owns_status_tags(version: ModelVersion, tags: Mapping[str, str]) -> bool:
@@ -30,7 +41,7 @@ def owns_status_tags(version: ModelVersion, tags: Mapping[str, str]) -> bool:
     the tags of the original, which is recognized by its earlier registration.
     """
     link = tags.get(LINK_TAG, "")
-    if link in {"", build_version_link(version.pk)}:
+    if not link or (version.pk and link == build_version_link(version.pk)):
         return True
     pk = link.rstrip("/").rpartition("/")[2][:18]
     if not (pk.isdecimal() and link == build_version_link(int(pk)) and version.registered_at):
@@ -38,10 +49,12 @@ def owns_status_tags(version: ModelVersion, tags: Mapping[str, str]) -> bool:
     return ModelVersion.objects.filter(pk=pk, registered_at__lt=version.registered_at).exists()
 
 
-def check_status_tags(version: ModelVersion, previous: Mapping[str, str]) -> None:
+def check_status_tags(
+    version: ModelVersion, tags: Mapping[str, str], previous: Mapping[str, str]
+) -> None:
     """Have a worker compare tags that were edited, deleted or copied. Call from inside an action."""
-    is_changed = any(version.tags.get(key) != previous.get(key) for key in (STATUS_TAG, LINK_TAG))
-    if is_changed and owns_status_tags(version, version.tags):
+    is_changed = any(tags.get(key) != previous.get(key) for key in (STATUS_TAG, LINK_TAG))
+    if is_changed and owns_status_tags(version, tags):
         StatusTagSync.objects.update_or_create(
             model_id=version.model_id, defaults={"is_stale": True}
         )

@@ -18,9 +18,11 @@ from catalog.views.projects import Breadcrumbs, ProjectPage
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
-from models_registry.forms import NewRegistryForm, RegistryForm, ResolveFindingForm
+from models_registry.forms import ResolveFindingForm
 from models_registry.models import Finding, ModelVersion, Registry, Sync, SyncPhase, SyncResult
+from models_registry.models.registry import REGISTRY_SETTINGS
 from models_registry.models.registry_kind import DEFAULT_KIND, RegistryKind, get_registry_kinds
+from models_registry.registry_forms import ModelListForm, NewRegistryForm, RegistryForm
 from models_registry.sync.status_tags import get_status_tag_error
 from models_registry.sync.webhooks import build_webhook_url
 from models_registry.views.models import get_display_findings
@@ -48,11 +50,8 @@ class RegistryListPage(ProjectPage):
         }
 
 
-class NewRegistryPage(CredentialFormPage, ProjectPage):
-    """``/projects/<slug>/new-model-registry/``."""
-
-    template_name = "models_registry/new_registry.html"
-    form_class = NewRegistryForm
+class BaseRegistryKindPage(ProjectPage):
+    """Base class for pages about a registry that is not saved yet."""
 
     @cached_property
     def product(self) -> RegistryKind:
@@ -62,8 +61,30 @@ class NewRegistryPage(CredentialFormPage, ProjectPage):
             raise Http404
         return product
 
+
+class ModelListFragment(BaseRegistryKindPage):
+    """``/projects/<slug>/model-registries/models/``: the models that a registry form offers."""
+
+    http_method_names = ("post",)
+
+    def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        self.require_permission(Permission.MANAGE_PROJECT)
+        if not self.product.lists_models:
+            raise Http404
+        form = ModelListForm(request.POST, project=self.project, product=self.product)
+        context = offer_secrets(form, [self.project], SecretSource.MLFLOW).get_list_context()
+        return render(request, "models_registry/model_options.html", context)
+
+
+class NewRegistryPage(CredentialFormPage, BaseRegistryKindPage):
+    """``/projects/<slug>/new-model-registry/``."""
+
+    template_name = "models_registry/new_registry.html"
+    form_class = NewRegistryForm
+
     def get_form(self, data: Any = None) -> NewRegistryForm:
-        form = NewRegistryForm(data, product=self.product)
+        self.require_permission(Permission.MANAGE_PROJECT)
+        form = NewRegistryForm(data, project=self.project, product=self.product)
         return offer_secrets(form, [self.project], SecretSource.MLFLOW)
 
     def get_context(self) -> dict[str, Any]:
@@ -153,11 +174,12 @@ class EditRegistryPage(CredentialFormPage, RegistryPage):
     form_class = RegistryForm
 
     def get_form(self, data: Any = None) -> RegistryForm:
-        names = RegistryForm.base_fields
+        self.require_permission(Permission.MANAGE_PROJECT)
         form = RegistryForm(
             data,
+            project=self.project,
             product=self.registry.product,
-            initial={name: getattr(self.registry, name) for name in names},
+            initial={name: getattr(self.registry, name) for name in REGISTRY_SETTINGS},
         )
         return offer_secrets(form, [self.project], SecretSource.MLFLOW)
 

@@ -10,8 +10,11 @@ marked deleted until a lookup by name confirms it.
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from functools import partial
 from typing import Final, TypeVar
+
+from django.utils import timezone
 
 from catalog.models import User
 from models_registry.actions.import_models import (
@@ -72,6 +75,7 @@ class RegistryReconciler:
     by: User
     between: Callable[[], None] = lambda: None
     tell: ProgressCallback = ignore_progress
+    started_at: datetime = field(default_factory=timezone.now)
     names: list[str] = field(default_factory=list)
     """All model names in MLflow's order, including those of other projects."""
     seen: set[VersionKey] = field(default_factory=set)
@@ -173,7 +177,9 @@ class RegistryReconciler:
         for remote in sorted(different, key=lambda remote: remote.name in known):
             self._detect_rename(remote, known)
         if different:
-            import_registered_models(self.registry, different, holder=self.holder, by=self.by)
+            import_registered_models(
+                self.registry, different, read_since=self.started_at, holder=self.holder, by=self.by
+            )
 
     def _detect_rename(self, remote_model: RemoteModel, known: dict[str, RegisteredModel]) -> None:
         """Detect a rename, or a swap of two names, by matching creation times.

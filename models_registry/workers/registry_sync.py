@@ -42,6 +42,7 @@ from models_registry.models.problems import VersionProblem
 from models_registry.sync.digests import FileScan, build_unreadable_scan, read_files
 from models_registry.sync.identity import find_version_mismatch, get_current_model_name
 from models_registry.sync.queue import enqueue_file_scan, enqueue_hint_sync
+from models_registry.sync.shared_aliases import is_owned_elsewhere
 from models_registry.sync.snapshot import fetch_measurements, find_logged_model_id
 from models_registry.workers.reconcile import ProgressCallback, RegistryReconciler, ignore_progress
 
@@ -334,7 +335,8 @@ def _set_alias(client: ModelRegistry, order: AliasOrder) -> None:
     deploy the version during a freeze.
 
     Raises:
-        RegistryRejected: The version was deleted, replaced, changed or quarantined.
+        RegistryRejected: The version was deleted, replaced, changed or quarantined, or the alias
+            is another project's.
         RegistryUnavailable: Its files cannot be checked.
     """
     version = order.version
@@ -342,6 +344,8 @@ def _set_alias(client: ModelRegistry, order: AliasOrder) -> None:
     digest, project = version.digest, order.model.registry.project_id
     if Bar.objects.active().for_digests([digest], project).exists():
         raise RegistryRejected(f"{version} is quarantined.")
+    if is_owned_elsewhere(order):
+        raise RegistryRejected("Another project owns this alias. Choose another one, or none.")
     name = get_current_model_name(client, order.model)
     if mismatch := find_version_mismatch(client, version, name):
         raise RegistryRejected(mismatch.message)

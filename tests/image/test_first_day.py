@@ -68,7 +68,8 @@ def connect_mlflow(reader, installation) -> None:
     installation.run("docker compose exec -T mlflow python -", stdin=REGISTER_MODEL)
     reader.follow("""
         Open <http://localhost:8123/projects/orders/new-model-registry/>, and sign in as `alice`.
-        Enter `bundled` in **Name**, enter `http://mlflow:5000` in **URL**, and select **Add registry**.
+        Enter `bundled` in **Name**, enter `http://mlflow:5000` in **URL**,
+        enter `*` in **Model name patterns**, and select **Add registry**.
     """)
     reader.open(f"{installation.url}/projects/orders/models/")
     wait_for(

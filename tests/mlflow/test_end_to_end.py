@@ -16,6 +16,7 @@ from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
 from models_registry.actions.create_registry import RegistrySpec, create_registry
+from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.models import Finding, ModelVersion
 from models_registry.sync.webhooks import build_webhook_url
 from releases.actions.activate_policy import activate_policy
@@ -181,6 +182,7 @@ def bind(environment, image, model):
         canary_percents=[20],
         canary_hold_seconds=0,
     )
+    set_environment_alias(environment, "champion", by=oskar)
     add_binding(environment, model.artifact, served, by=oskar)
 
 

@@ -356,6 +356,8 @@ projects/<slug:slug>/model-registries/
 projects/<slug:slug>/models/
 projects/<slug:slug>/new-environment/
 projects/<slug:slug>/new-model-registry/
+projects/<slug:slug>/model-registries/models/
+projects/<slug:slug>/environments/<slug:name>/model-alias/
 projects/<slug:slug>/new-release/
 projects/<slug:slug>/new-service-account/
 projects/<slug:slug>/releases/

@@ -26,7 +26,11 @@ from models_registry.integrity import check_files
 from models_registry.models import ModelVersion, RegisteredModel
 from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_PATTERN, ALIAS_VALIDATOR
 from models_registry.sync import alias_targets
-from models_registry.sync.aliases import describe_shared_alias, get_environment_alias, lock_aliases
+from models_registry.sync.aliases import (
+    get_alias_if_needed,
+    get_environment_alias,
+)
+from models_registry.sync.shared_aliases import describe_shared_alias, lock_aliases
 from releases.models import ChangeRequest
 
 _RETRY_INTERVAL: Final = timedelta(seconds=15)
@@ -64,7 +68,7 @@ class AliasExecutor(PointerExecutor):
     def check(self, target: Target) -> None:
         """Default to the environment's alias, and require one that no other environment uses."""
         lock_aliases(target.environment)
-        alias = ALIAS_FIELD.of(target) or get_environment_alias(target.environment)
+        alias = ALIAS_FIELD.of(target) or get_alias_if_needed(target.environment)
         ALIAS_FIELD.put(target, alias)
         if not alias:
             error = "Enter the alias that clients load, such as champion."

@@ -16,6 +16,7 @@ from models_registry.clients.base import (
     VersionLocation,
 )
 from models_registry.clients.connection import connect
+from models_registry.clients.naming import matches_patterns
 from models_registry.models import ModelVersion, RegisteredModel, Registry
 from models_registry.sync.alias_targets import get_alias_models
 from models_registry.sync.identity import (
@@ -23,6 +24,7 @@ from models_registry.sync.identity import (
     get_current_model_name,
     is_same_model,
 )
+from models_registry.sync.shared_aliases import find_foreign_moves
 from releases.contents.deployed_versions import present_in
 
 
@@ -70,7 +72,29 @@ def read_aliases(environment: Environment, alias: str) -> dict[str, PointerState
                     remote[model] = found
                 else:  # renamed or deleted since the last sync, or skipped between two pages
                     remote[model] = find_remote_model(client, model)
-    return _build_states(remote, alias)
+    return _build_states(remote | dict.fromkeys(_find_foreign(environment, remote, alias)), alias)
+
+
+def _find_foreign(
+    environment: Environment, remote: Mapping[RegisteredModel, RemoteModel | None], alias: str
+) -> list[RegisteredModel]:
+    """Return the models that are not deployed here, and are deselected or have another project's alias."""
+    moves = find_foreign_moves(remote, alias)
+    foreign = [
+        model
+        for model, found in remote.items()
+        if found
+        and alias in found.aliases
+        and (
+            (model.pk, found.aliases[alias]) in moves
+            or not matches_patterns(model.name, model.registry.model_patterns)
+        )
+    ]
+    if not foreign:
+        return []
+    present = present_in([environment.pk], [model.artifact_id for model in foreign])
+    deployed = {row.version.artifact_id for row in present}
+    return [model for model in foreign if model.artifact_id not in deployed]
 
 
 def check_source(version: ModelVersion) -> None:

@@ -14,9 +14,9 @@ from models_registry.clients.base import RemoteVersion
 from models_registry.models import Finding, FindingKind, ModelVersion
 from models_registry.models.finding import Severity
 from models_registry.models.problems import VersionProblem
-from models_registry.sync.aliases import get_serving_environments
 from models_registry.sync.findings import open_model_finding, resolve_model_findings
 from models_registry.sync.prompts.tags import serialize_prompt
+from models_registry.sync.serving import get_serving_environments
 
 
 def describe_prompt_edit(row: ModelVersion, remote: RemoteVersion) -> str:

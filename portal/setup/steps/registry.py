@@ -9,9 +9,9 @@ from catalog.secrets.models import SecretSource
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
-from models_registry.forms import RegistryForm
 from models_registry.models import Registry, SyncResult
 from models_registry.models.registry_kind import DEFAULT_KIND, get_registry_kinds
+from models_registry.registry_forms import RegistryForm
 from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
 
@@ -41,6 +41,7 @@ class RegistryStep(SetupStep):
         form = RegistryForm(
             data,
             auto_id="registry_%s",
+            project=state.project,
             product=get_registry_kinds()[DEFAULT_KIND],
             initial=vars(current) if current else None,
         )

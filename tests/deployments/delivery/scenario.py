@@ -11,6 +11,7 @@ from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Watcher
 from deployments.observation.namespace_watch import WatchIntervals
 from deployments.runner.watcher import WatcherProcess
+from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.models import Finding
 from models_registry.workers.registry_sync import apply_pending_alias_updates
 from releases.model_review.status_tags import write_status_tags
@@ -43,11 +44,13 @@ class ModelService:
     def model(self, number, name="churn"):
         return self.registry.version(name, number).artifact_version
 
-    def bind(self, artifact=None, **fields):
+    def bind(self, artifact=None, *, alias="", **fields):
         spec = BindingSpec(
             **{"workload": "api", "container": "app", "env_var": "MODEL_URI", **fields}
         )
         artifact = artifact or self.model(1).artifact
+        if alias:
+            set_environment_alias(self.scenario.staging, alias, by=self.scenario.oskar)
         return add_binding(self.scenario.staging, artifact, spec, by=self.scenario.oskar)
 
     def deploy(self, *versions, **fields):

@@ -47,7 +47,7 @@ def get_page(client, service):
 
 def test_model_and_image_are_written_in_one_apply(service, scenario, api):
     set_variables(api, MODEL_URI="models:/churn/1", WORKERS="2")
-    service.bind()
+    service.bind(alias="staging")
     generation, image = api.workload().generation, scenario.version()
 
     service.deploy(image, service.model(2))
@@ -184,7 +184,7 @@ def test_unbound_model_is_no_standard_change(service, scenario):
 
 @pytest.mark.reasons("not_applied")
 def test_unbound_model_is_not_applied_anywhere(service, scenario, api, get_page):
-    binding = service.bind()
+    binding = service.bind(alias="staging")
     service.deploy(service.model(1))
     remove_binding(scenario.staging, binding.pk, by=scenario.oskar)
     model = service.model(3)

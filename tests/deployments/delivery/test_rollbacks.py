@@ -34,7 +34,7 @@ def scenario(service, api):
 @pytest.fixture
 def image(service, scenario):
     """Model 1 runs with this image, which came in a later release."""
-    service.bind()
+    service.bind(alias="staging")
     service.deploy(service.model(1), scenario.version())
     return service.deploy(scenario.version()).release.artifact_versions.get()
 

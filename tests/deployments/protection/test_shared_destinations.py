@@ -29,6 +29,7 @@ from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.models import Finding
+from models_registry.sync.aliases import get_environment_alias
 from tests import factories
 from tests.catalog.protection.helpers import approved, proposed
 from tests.deployments.executors.gitops.scenario import HELM
@@ -274,21 +275,20 @@ def test_alias_in_a_shared_registry_needs_a_review(world):
     own = RegistrySpec(tracking_url=MLFLOW, name_pattern="fraud-*")
     create_registry(world.project, "mlflow", own, by=world.oskar)
     world.protect()
+    production = world.other.environments.get(name="production")
+    set_environment_alias(production, "champion", by=world.mallory)
     proposed(lambda: create_registry(world.other, "mlflow", spec("*"), by=world.mallory))
     registry = create_registry(world.other, "mlflow", spec("loan-*"), by=world.mallory)
     proposed(lambda: change_registry(registry, spec("fraud-eu"), by=world.mallory))
 
-    production = world.other.environments.get(name="production")
     set_environment_alias(production, "", by=world.mallory)
     change_registry(registry, spec("*"), by=world.mallory)
-    proposed(lambda: set_environment_alias(world.foreign, "champion", by=world.mallory))
     update_environment(production, tier="staging", by=world.mallory)
-    proposed(lambda: update_environment(world.foreign, tier="production", by=world.mallory))
-    approved(
-        lambda: create_environment(world.other, name="champion", tier="testing", by=world.mallory),
-        by=world.ada,
-    )
-    assert world.other.environments.get(name="champion").protected
+    update_environment(world.foreign, tier="production", by=world.mallory)
+    named = create_environment(world.other, name="champion", tier="testing", by=world.mallory)
+    assert [get_environment_alias(row) for row in (world.foreign, named)] == ["", ""]
+    approved(lambda: set_environment_alias(named, "champion", by=world.mallory), by=world.ada)
+    assert is_protected(named)
 
 
 def test_workspace_is_part_of_an_alias_destination(world):
@@ -297,6 +297,7 @@ def test_workspace_is_part_of_an_alias_destination(world):
 
     own = create_registry(world.project, "mlflow", spec(""), by=world.oskar)
     world.protect()
+    set_environment_alias(world.foreign, "champion", by=world.mallory)
     registry = create_registry(world.other, "mlflow", spec("lending"), by=world.mallory)
     proposed(lambda: change_registry(registry, spec("default"), by=world.mallory))
     proposed(lambda: change_registry(own, spec("fraud"), by=world.oskar))

@@ -6,6 +6,7 @@ from django.utils import timezone
 
 from audit.models import Event
 from models_registry.actions.create_registry import RegistrySpec, create_registry
+from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.models import AliasOrder, Finding, ModelVersion, Sync
 from models_registry.tasks import sweep
 from tests import factories
@@ -51,6 +52,7 @@ def serving(live_worker, shared_scenario, api, fake_mlflow, anna):
     )
     first = wait_for_import(1)
     scenario.on_cluster(api.url)
+    set_environment_alias(scenario.staging, "staging", by=scenario.oskar)
     scenario.bind_model(artifact=first.artifact.name)
     wait_until_deployed(scenario.request(first))
     wait_for(lambda: mlflow_aliases(fake_mlflow) == {"staging": 1})

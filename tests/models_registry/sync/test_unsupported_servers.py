@@ -6,7 +6,7 @@ import pytest
 
 from models_registry.clients.registries.mlflow.limits import describe_managed_service
 from models_registry.errors import InvalidRegistry
-from models_registry.forms import RegistryForm
+from models_registry.registry_forms import RegistryForm
 from tests.models_registry.scenario import register_trained_version
 
 WORKSPACES = {"/api/3.0/mlflow/server-info": {"workspaces_enabled": True}}
@@ -88,7 +88,11 @@ def test_managed_service_is_recognized_by_its_uri(url, service):
 def test_managed_service_is_named_in_the_settings(model_project, uri):
     message = "does not support MLflow on"
     assert message in str(
-        RegistryForm({"tracking_url": uri}, product=model_project.registry.product).errors
+        RegistryForm(
+            {"tracking_url": uri},
+            project=model_project.project,
+            product=model_project.registry.product,
+        ).errors
     )
     with pytest.raises(InvalidRegistry, match=message):
         model_project.change(tracking_url=uri)

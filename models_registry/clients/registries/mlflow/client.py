@@ -25,7 +25,6 @@ from models_registry.clients.base import (
     VersionLocation,
 )
 from models_registry.clients.metrics import Metric
-from models_registry.clients.naming import IS_PROMPT_TAG
 from models_registry.clients.registries.mlflow.attribution import LoggedModel, parse_logged_model
 from models_registry.clients.registries.mlflow.files import (
     is_hosted_by_mlflow,
@@ -35,6 +34,7 @@ from models_registry.clients.registries.mlflow.files import (
 from models_registry.clients.registries.mlflow.fingerprints import fetch_fingerprints
 from models_registry.clients.registries.mlflow.limits import LIMITS, WORKSPACES, Limit
 from models_registry.clients.registries.mlflow.measurements import read_measurements
+from models_registry.clients.registries.mlflow.names import MODELS_PER_PAGE, PROMPTS_FILTER
 from models_registry.clients.registries.mlflow.paging import (
     ListPage,
     PageFetcher,
@@ -53,8 +53,6 @@ from models_registry.clients.registries.mlflow.plots import MAX_RUNS, list_plots
 from models_registry.clients.registries.mlflow.transport import Transport
 from models_registry.clients.values import get_object_list, to_int, to_text
 
-MODELS_PER_PAGE: Final = 1000
-"""MLflow's maximum (SEARCH_REGISTERED_MODEL_MAX_RESULTS_THRESHOLD)."""
 VERSIONS_PER_PAGE: Final = 2_500
 """Well below MLflow's maximum of 200,000, so that its workers can build pages in parallel."""
 MODEL_VERSIONS_PER_PAGE: Final = 10_000
@@ -67,8 +65,6 @@ MAX_INDIVIDUAL_RUN_FETCHES: Final = 8
 _API: Final = "/api/2.0/mlflow"
 # With this order, rows added during a listing appear later or twice but are never skipped.
 _VERSION_ORDER: Final = ["name ASC", "version_number ASC"]
-# Searches return either models or prompts (_is_querying_prompt in MLflow's sqlalchemy_store.py).
-_PROMPTS_FILTER: Final = f"tags.`{IS_PROMPT_TAG}` = 'true'"
 
 
 def connect(tracking_url: str, secret: str, workspace: str = "") -> "MlflowRegistry":
@@ -146,7 +142,7 @@ class MlflowRegistry:
 
     def _list_models(self) -> Iterator[Sequence[RemoteModel]]:
         params = {"max_results": MODELS_PER_PAGE, "order_by": ["name ASC"]}
-        for query in (params, {**params, "filter": _PROMPTS_FILTER}):
+        for query in (params, {**params, "filter": PROMPTS_FILTER}):
             for response in iter_pages(self._build_page_fetcher("registered-models/search", query)):
                 rows = get_object_list(response.document, "registered_models")
                 if rows or query is params:
@@ -170,7 +166,7 @@ class MlflowRegistry:
         params = {"max_results": VERSIONS_PER_PAGE, "order_by": _VERSION_ORDER}
         ask = self._build_page_fetcher("model-versions/search", params)
         ask_prompts = self._build_page_fetcher(
-            "model-versions/search", {**params, "filter": _PROMPTS_FILTER}
+            "model-versions/search", {**params, "filter": PROMPTS_FILTER}
         )
         for response in chain(
             iter_pages_concurrently(ask, size=VERSIONS_PER_PAGE, about=expected_count),
@@ -189,7 +185,7 @@ class MlflowRegistry:
             return [version for page in pages for version in page.versions if version.model == name]
         by_name = f'name="{name}"'
         return self._search_versions(by_name) or self._search_versions(
-            f"{by_name} AND {_PROMPTS_FILTER}"
+            f"{by_name} AND {PROMPTS_FILTER}"
         )
 
     def _search_versions(self, condition: str) -> list[RemoteVersion]:

@@ -7,6 +7,7 @@ from django.utils.module_loading import import_string
 
 from models_registry.clients.base import ModelRegistry
 from models_registry.clients.registries.mlflow.limits import describe_managed_service
+from models_registry.clients.registries.mlflow.names import fetch_model_names
 from models_registry.models import RegisteredModel, Registry
 from models_registry.models.registry_kind import RegistryKind
 
@@ -18,8 +19,10 @@ class Mlflow(RegistryKind):
     label = "MLflow"
     url_help = "The tracking server, such as https://mlflow.example.com."
     credentials_help = "a token or user:password"
+    pattern_help = "Also import the models that match, including future ones: credit-*, fraud-*."
     has_webhooks = True
     has_workspaces = True
+    lists_models = True
 
     def describe_unsupported(self, url: str) -> str:
         return describe_managed_service(url)
@@ -38,6 +41,9 @@ class Mlflow(RegistryKind):
         path = f"experiments/{quote(experiment_id, safe='')}/runs/{quote(run_id, safe='')}"
         query = f"?{urlencode({'workspace': registry.workspace})}" if registry.workspace else ""
         return f"{registry.tracking_url}/#/{path}{query}"
+
+    def list_model_names(self, registry: Registry, secret: str) -> list[str]:
+        return fetch_model_names(registry.tracking_url, secret, registry.workspace)
 
     def connect(self, registry: Registry, secret: str) -> ModelRegistry:
         """Return a client from the factory named in MODEL_REGISTRY_CLIENT."""
