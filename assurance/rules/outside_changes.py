@@ -12,6 +12,8 @@ from assurance.rules.environment_filter import (
 from assurance.rules.manual_fixes_reviewed import REVIEW_STATUS_SQL
 from deployments.actions.record_observation_gap import OBSERVATION_GAP_MESSAGE
 from deployments.findings.kinds.manual_fix import KIND as MANUAL_FIX
+from deployments.findings.kinds.unapproved_image import KIND as UNAPPROVED
+from deployments.findings.kinds.unbound_workload import KIND as UNBOUND
 from deployments.findings.leftovers import LEFT_BY
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.transitions import SUPERSEDED_KEY
@@ -41,6 +43,15 @@ _LEGACY_IS_STOPPED_SQL: Final = "strpos(f.sentence, 'is scaled to zero') > 0"
 """Findings from 0.6.0 and earlier have only their message."""
 _AT_SQL: Final = f"CASE f.kind WHEN '{MANUAL_FIX.name}' THEN fix.fixed_at ELSE f.found_at END"
 """A person's report does not move the time of a change that Gatehouse observed."""
+_IS_STARTING_STATE_SQL: Final = f"""f.kind IN ('{UNBOUND.name}', '{UNAPPROVED.name}') AND EXISTS (
+    SELECT FROM (
+        SELECT imported, deployed_at FROM releases_changerequest
+        WHERE environment_id = f.environment_id AND deployed_at IS NOT NULL ORDER BY deployed_at LIMIT 1
+    ) first, jsonb_array_elements(first.imported -> 'containers') container
+    WHERE f.found_at <= first.deployed_at
+        AND (f.facts -> 'images' ? (container ->> 'image')
+            OR f.facts -> 'digests' ? (container ->> 'digest')))"""
+"""The finding is about an image that the environment's first deployment, an import, then approved."""
 
 
 def _build_in_environment_sql(since: str, until: str) -> str:
@@ -73,6 +84,7 @@ FROM models_registry_finding f
     LEFT JOIN catalog_artifact a ON a.id = coalesce(m.artifact_id,
         (SELECT id FROM catalog_artifact WHERE project_id = p.id AND name = f.facts ->> 'artifact'))
 WHERE (f.kind IN {_KINDS} AND f.environment_id IS NOT NULL AND NOT f.facts ? '{LEFT_BY}'
+            AND NOT ({_IS_STARTING_STATE_SQL})
         OR f.kind = '{FindingKind.STAGE_CHANGED}'
             AND '{PRODUCTION_STAGE}' IN (f.facts ->> 'before', f.facts ->> 'after')
         OR f.kind = 'not_running' AND (f.facts @> '{{"is_there": false}}' OR f.facts @> '{{"value": ""}}'

@@ -11,7 +11,7 @@ from deployments.executors.live_workloads import get_full_repository, get_pinned
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.imports import find_imported_references
 from deployments.models import Target
-from deployments.rendering import Manifest
+from deployments.rendering import Manifest, Rendering
 from deployments.rendering.comparison import printable
 from deployments.rendering.diff import find_images
 from releases.models import ChangeRequest
@@ -24,13 +24,14 @@ def list_some(names: Sequence[str]) -> str:
 
 
 def check_images(
-    change_request: ChangeRequest, target: Target, manifests: Sequence[Manifest]
+    change_request: ChangeRequest, target: Target, rendering: Rendering
 ) -> tuple[list[str], list[str]]:
     """Return the problems and the warnings.
 
     Each image must be in the release, deployed already and not replaced by the release, or allowed by
-    the target. Each new image of the release must be used.
+    the target. Each new image of the release must be used. A tag that stays as it is gets no warning.
     """
+    manifests = rendering.after
     images = sorted({image for manifest in manifests for image in find_images(manifest)})
     all_images = ArtifactVersion.objects.filter(artifact__kind=ArtifactKind.IMAGE)
     all_images = all_images.select_related("artifact")
@@ -49,7 +50,10 @@ def check_images(
         if version.digest not in {run.digest for run in runs}
         and not any(refers_to(image, version) for image in known)
     ]
-    by_tag = [image for image in known if not get_pinned_digest(image)]
+    running = [version for version in approved if version.digest in {run.digest for run in runs}]
+    installed = {image for manifest in rendering.before for image in find_images(manifest)}
+    unchanged = {image for image in installed if any(refers_to(image, row) for row in running)}
+    by_tag = [image for image in known if not get_pinned_digest(image) and image not in unchanged]
     warning = (
         f"The digest is not enforced for {list_some(by_tag)}, because the manifests use the tag. "
         "Running containers are compared with the release after the deployment."

@@ -85,7 +85,7 @@ def render_changes(change_request: ChangeRequest, target: Target) -> RenderedCha
                 "or add the field to the unstable fields of the deployment target."
             )
         changes = _describe(change_request, target, rendering, comparison, again)
-    problems, warnings = check_images(change_request, target, rendering.after)
+    problems, warnings = check_images(change_request, target, rendering)
     third_party = list_third_party_images(target, rendering.after)
     problems = problems or find_admission_problems(change_request, rendering.after, third_party)
     models = _check_models(change_request, target, rendering)

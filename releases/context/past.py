@@ -29,6 +29,7 @@ from releases.context.loaders.refusals import (
 )
 from releases.context.loaders.regrouped_releases import RegroupedReleases, load_regrouped_releases
 from releases.history.earlier_clearance import find_source_requests
+from releases.history.import_exemptions import load_imported_digests
 from releases.history.outcomes import VersionOutcomes
 from releases.history.restorations import Restoration, may_have_diverged
 from releases.history.rollbacks_elsewhere import RollbackElsewhere
@@ -184,11 +185,7 @@ class PastFacts(FactGroup):
     @fact
     def imported_digests(self) -> set[str]:
         """The digests that an import of the live state has exempted."""
-        imports = ChangeRequest.objects.filter(
-            environment=self._change.environment, imported__isnull=False, deployed_at__isnull=False
-        )
-        lists = imports.values_list("imported__exempt", flat=True)
-        return {digest for digests in lists for digest in digests or ()}
+        return load_imported_digests(self._change.environment)
 
 
 @compiled_query("person")

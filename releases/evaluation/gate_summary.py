@@ -23,7 +23,10 @@ _LABELS: Final = {
 
 def summarize_gates(results: Iterable[GateResult]) -> str:
     """Return a text such as "2 of 2 passed" or "1 passed, 1 with a warning, 1 not applicable"."""
-    counts = Counter(_EXEMPT if _is_exempt(result) else result.status for result in results)
+    counts = Counter(
+        _EXEMPT if result.applicable and is_exempt_result(result) else result.status
+        for result in results
+    )
     total = counts.total() - counts[NOT_APPLICABLE]
     if counts[_EXEMPT]:
         return f"{counts[_EXEMPT]} of {total} not checked"
@@ -34,7 +37,8 @@ def summarize_gates(results: Iterable[GateResult]) -> str:
     )
 
 
-def _is_exempt(result: GateResult) -> bool:
+def is_exempt_result(result: GateResult) -> bool:
+    """Return whether an import spared its content this gate."""
     if result.params is None:  # stored by 0.5.0 or earlier
         return result.detail.startswith(EXEMPT_PREFIX)
     return get_gate_params(result).get("is_exempt", False)

@@ -7,6 +7,15 @@ from releases.contents.earlier_requests import ADVERSE_OUTCOME_STATES
 from releases.models import ChangeRequest, Evidence, ReleaseItem
 
 
+def load_imported_digests(environment: Environment) -> set[str]:
+    """Return the digests that a completed import has exempted."""
+    imports = ChangeRequest.objects.filter(
+        environment=environment, imported__isnull=False, deployed_at__isnull=False
+    )
+    lists = imports.values_list("imported__exempt", flat=True)
+    return {digest for digests in lists for digest in digests or ()}
+
+
 def find_exempt_digests(environment: Environment, versions: Sequence[ArtifactVersion]) -> list[str]:
     """Return the digests that an import submitted now may exempt.
 

@@ -25,6 +25,7 @@ from releases.context.loaders.prior_runs import (
     select_complete_deployments,
 )
 from releases.evidence.current_reports import CurrentReports, group_by_version
+from releases.history.import_exemptions import load_imported_digests
 from releases.history.outcomes import VersionOutcomes
 from releases.hooks import TARGET_NOT_APPLIED
 from releases.models import (
@@ -52,7 +53,7 @@ _ITEM_FIELDS: Final = (
     "artifact_version__artifact__registry_names",
 )  # fmt: skip
 
-_RESULT_FIELDS: Final = ("change_request_id", "item_id", "name", "outcome", "detail")
+_RESULT_FIELDS: Final = ("change_request_id", "item_id", "name", "outcome", "detail", "params")
 
 _REPORT_FIELDS: Final = (
     "artifact_version_id", "release_id", "kind", "name", "named_by", "file_name", "outcome", "summary",
@@ -95,6 +96,7 @@ def load_past_changes(
     tiers = find_risk_tiers(versions) if policy.reads_model_tiers else {}  # today's
     has_standard = any(layer.standard for layer in effective.layers.values())
     outcomes = VersionOutcomes(EarlierRequests(environment.pk), versions if has_standard else ())
+    imported = load_imported_digests(environment)
     has_paths = any(condition.paths for condition in policy.conditions)
     paths = _load_paths(requests, items, environment) if has_paths else {}
     for request in (row for row in requests if row.pk in results):
@@ -103,11 +105,8 @@ def load_past_changes(
         context.active_policies, context.kind = effective, request.kind
         context.items = items[request.release_id]
         context.models.risk_tiers, context.past.outcomes = tiers, outcomes
-        context.steps = [
-            _rebuild_step(request, row)
-            for row in context.versions
-            if has_standard or policy.conditions
-        ]
+        context.past.imported_digests = imported
+        context.steps = [_rebuild_step(request, row) for row in context.versions]
         if policy.conditions:
             _set_differences(context, paths.get(request.pk, []))
         context.gates.inputs = _build_gate_inputs(context, reports)

@@ -18,8 +18,10 @@ from catalog.models import ArtifactKind, Environment
 from models_registry.models import ModelVersion
 from releases.approvals.eligibility import find_rule_members
 from releases.context.gate_inputs import has_input_history, reads_card
+from releases.evaluation.gate_summary import is_exempt_result
 from releases.gates import Gate, GateOutcome
 from releases.models import (
+    ChangeKind,
     ChangeRequest,
     ReleaseItem,
 )
@@ -32,6 +34,7 @@ from releases.policy.document import ApprovalRule, Policy, UnknownAuthorsAction
 from releases.policy.review import ReviewProgress
 from releases.rules.approvals.selection import select_approval_rules
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
+from releases.rules.gates.imported_content import exempt_imported_content
 from releases.rules.gates.prior_verification import check_prior_verification
 from releases.rules.gates.single_gate import evaluate_on_items
 from releases.simulation.past_comparisons import PastComparisons
@@ -198,6 +201,8 @@ class _Replayer:
             findings += (
                 row for row in check_prior_verification(context, policy) if row.gate not in waived
             )
+        is_rollback = context.kind == ChangeKind.ROLLBACK
+        findings = exempt_imported_content(context, policy, findings, is_rollback=is_rollback)
         return [*findings, *_check_authors(past, policy)], undetermined
 
     def _has_history(self, gate: Gate, item: ReleaseItem) -> bool:
@@ -230,7 +235,10 @@ class _Replayer:
 def _check_authors(past: PastChange, policy: Policy) -> Iterator[GateFinding]:
     """Authors are not matched again, so only the stored verdict shows that one was unknown."""
     if any(
-        row.name == KNOWN_AUTHORS_GATE and row.outcome != GateVerdict.PASS for row in past.results
+        row.name == KNOWN_AUTHORS_GATE
+        and row.outcome != GateVerdict.PASS
+        and not is_exempt_result(row)
+        for row in past.results
     ):
         blocks = policy.unknown_authors is UnknownAuthorsAction.BLOCK
         outcome = GateOutcome(

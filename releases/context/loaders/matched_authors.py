@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from releases.contents.author_credits import Part
+from releases.contents.author_credits import VALUES, Part
 from releases.contents.changed_paths import Paths, join_paths
 from releases.policy.document.conditions import RuleCondition
 
@@ -47,7 +47,7 @@ def select_matching(context: "ChangeContext", condition: RuleCondition) -> froze
     if condition.gates:
         return None
     matching: list[Work] = []
-    imported, matches_import = _find_exempt_artifacts(context), False
+    imported, matches_import = _find_exempt_parts(context), False
     for part in differences.parts:
         own = [row for row in work if row.part in part.sources]
         paths = differences.paths.get(part.label, ()) if condition.paths else ()
@@ -66,10 +66,11 @@ def select_matching(context: "ChangeContext", condition: RuleCondition) -> froze
     return frozenset(row.user_id for row in matching)
 
 
-def _find_exempt_artifacts(context: "ChangeContext") -> set[Part]:
-    """Content that ran before its first import needs no known author."""
+def _find_exempt_parts(context: "ChangeContext") -> set[Part]:
+    """Content that ran before its first import needs no known author, and neither do its values."""
     digests = (context.change_request.imported or {}).get("exempt", ())
-    return {step.to.artifact_id for step in context.steps if step.to.digest in digests}
+    exempt: set[Part] = {row.to.artifact_id for row in context.steps if row.to.digest in digests}
+    return exempt | {VALUES} if len(exempt) == len(context.steps) else exempt
 
 
 def _may_match(work: Work, condition: RuleCondition) -> bool:

@@ -6,7 +6,7 @@ content stays deployed, and for a rollback to it. A report that exists is always
 of a baseline policy need a waiver.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from releases.context.change import ChangeContext
@@ -21,11 +21,10 @@ EXEMPT_PREFIX: Final = "Not checked, because it already ran before the first imp
 
 
 def exempt_imported_content(
-    context: ChangeContext, policy: Policy, findings: Sequence[GateFinding]
+    context: ChangeContext, policy: Policy, findings: Sequence[GateFinding], *, is_rollback: bool
 ) -> list[GateFinding]:
     """Turn the exempt findings into warnings."""
     change_request, steps = context.change_request, context.steps
-    is_rollback = context.restored is not None
     promotion_gates = policy.promotion_gate_names
     is_in_place = bool(change_request.imported) or is_rollback
     candidates = [
@@ -60,14 +59,17 @@ def exempt_imported_content(
             return False
         return not context.people.get_authors_of(others).unknown
 
+    unchanged = set() if is_in_place else kept
     return [
-        _to_warning(finding) if finding in candidates and is_exempt(finding) else finding
+        _to_warning(finding, unchanged) if finding in candidates and is_exempt(finding) else finding
         for finding in findings
     ]
 
 
-def _to_warning(finding: GateFinding) -> GateFinding:
+def _to_warning(finding: GateFinding, unchanged: Collection[str]) -> GateFinding:
+    """An item that stays shows as not applicable. It keeps the verdict, which approvals cover."""
+    stays = finding.item is not None and finding.item.artifact_version.digest in unchanged
     message = f"{EXEMPT_PREFIX} {finding.outcome.description}"
-    return finding._replace(outcome=GateOutcome(GateVerdict.WARN, message)).with_params(
-        is_exempt=True
-    )
+    return finding._replace(
+        outcome=GateOutcome(GateVerdict.WARN, message, applicable=not stays)
+    ).with_params(is_exempt=True)

@@ -49,7 +49,9 @@ def check_gates(context: ChangeContext) -> GateCheck:
         user_id for finding in findings for user_id in finding.uploaders
     ).with_pull_request_authors(pull_request_authors, cross_review=policy.cross_review)
     # Each step changes only findings that still block, so the first one that applies is recorded.
-    findings = exempt_imported_content(context, policy, findings)
+    findings = exempt_imported_content(
+        context, policy, findings, is_rollback=context.restored is not None
+    )
     findings = apply_waivers(context, findings, involvement)
     findings, needs_two_people = resolve_unknown_authors(context, policy, findings)
     findings = _wait_for_provider(context, findings)

@@ -177,7 +177,8 @@ def find_gate_warnings(context: ChangeContext, gates: Sequence[GateFinding]) -> 
     ]
     for finding in gates:
         is_warning = finding.outcome.outcome == GateVerdict.WARN and finding.unmet is None
-        if is_warning and finding.gate != KNOWN_AUTHORS_GATE:
+        is_spared = finding.params.get("is_exempt") and not finding.outcome.applicable
+        if is_warning and finding.gate != KNOWN_AUTHORS_GATE and not is_spared:
             warnings[finding.gate].append(finding)
     for name, (first, *others) in warnings.items():
         template = "The gate {gate} has a warning. {detail}"

@@ -103,3 +103,12 @@ def test_promotion_keeps_the_images_of_the_next_environment(shop, chart, real_cl
     assert [
         row.label for row in run_check("tried-before-production", projects=("payments",)).shown
     ] == [unstaged.label]
+
+
+def test_unchanged_image_that_was_installed_by_tag_gets_no_warning(shop, real_cluster, read):
+    shop.install()
+    shop.import_release(real_cluster)
+    shop.set_target(real_cluster, **BINDING)
+    request = deploy(shop.scenario.request(release=release_model(shop, 1)))
+    assert "@sha256" not in str(read("deployment", "api")["spec"])
+    assert "not enforced" not in f"{request.risks} {request.dry_run}"
