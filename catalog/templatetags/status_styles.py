@@ -127,6 +127,7 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     "validation_expiring": StatusStyle("warn", "calendar-time", "Validation expires soon"),
     "validation_expired": StatusStyle("bad", "calendar-x", "Validation expired"),
     "not_independent": StatusStyle("warn", "user-x", "Validator not independent"),
+    "validation_not_required": StatusStyle("neutral", "circle-off", "Validation not required"),
     "not_validated": StatusStyle("warn", "alert-triangle", "Not validated"),
     "not_validated_in_production": StatusStyle("bad", "shield-x", "Not validated in production"),
     # Change request types.

@@ -12,6 +12,7 @@ from deployments.findings.display import SEVERITY_ORDER, FindingRow
 from models_registry.inventory.models import InventoryModel
 from models_registry.inventory.permissions import can_edit_inventory
 from models_registry.models import Finding
+from portal.model_inventory.required_validation import requires_validation
 from portal.model_inventory.summary import (
     ModelSummary,
     build_condition_filter,
@@ -44,7 +45,9 @@ def build_overview(record: InventoryModel, user: User) -> dict[str, Any]:
     own = [row for row in related if row == record]
     dependencies = [row for row in related if vars(row)["is_dependency"]]
     deployments, newest = load_deployments(own)[record.pk], vars(own[0])["newest_version_id"]
-    summary = ModelSummary(record, validations, due_dates, deployments, newest)
+    summary = ModelSummary(
+        record, validations, due_dates, deployments, newest, requires_validation(own[0])
+    )
     can_read_log = has_permission(user, Permission.VIEW_AUDIT, record.project)
     return {
         "record": record,

@@ -17,6 +17,7 @@ from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.live_state.verification import DigestVerificationStatus
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding
+from portal.model_inventory.required_validation import requires_validation, with_validation_policies
 from releases.models import Condition, ReleaseItem, Validation
 from releases.models.validation import ValidationOutcome, ValidationState, get_end_of_day
 from releases.validation.status import load_validation_results
@@ -46,6 +47,7 @@ class ModelSummary:
     Attributes:
         validations: newest first.
         due_dates: those of the open conditions.
+        is_required: whether a policy requires a validation.
         items: the deployed versions, and those that a target did not apply.
         states: the ``ValidationState`` by version ID, from ``with_validation_states``.
     """
@@ -55,6 +57,7 @@ class ModelSummary:
     due_dates: Sequence[date]
     items: Sequence[ModelDeployment]
     newest_version_id: int | None
+    is_required: bool
     states: Mapping[int, str] = field(default_factory=dict)
 
     @property
@@ -94,8 +97,7 @@ class ModelSummary:
         if latest and latest.is_expired:
             return "validation_expired"
         if latest is None or self.unvalidated_deployments:
-            is_urgent = self.unvalidated_deployments and self.record.risk_tier in _HIGH_TIERS
-            return "not_validated_in_production" if is_urgent else "not_validated"
+            return self._unvalidated_status
         if (
             state == ValidationState.NOT_INDEPENDENT
             or latest.validated_by_id in self.record.owner_ids
@@ -103,6 +105,13 @@ class ModelSummary:
             return "not_independent"
         is_expiring = latest.is_expired_at(timezone.now() + EXPIRY_WARNING)
         return "validation_expiring" if is_expiring else "validated"
+
+    @property
+    def _unvalidated_status(self) -> str:
+        if not (self.is_required or self.latest):
+            return "validation_not_required"
+        is_urgent = self.unvalidated_deployments and self.record.risk_tier in _HIGH_TIERS
+        return "not_validated_in_production" if is_urgent else "not_validated"
 
     @property
     def unvalidated_deployments(self) -> list[ModelDeployment]:
@@ -136,6 +145,7 @@ def load_summaries(ids: list[int]) -> list[ModelSummary]:
             vars(row)["due_dates"],
             deployments[row.pk],
             vars(row)["newest_version_id"],
+            requires_validation(row),
         )
         for row in records
     ]
@@ -185,7 +195,7 @@ def with_environments(records: QuerySet[InventoryModel]) -> QuerySet[InventoryMo
     drift = Finding.objects.about_live_state(OuterRef("artifact__name")).filter(
         project=OuterRef("project")
     )
-    return records.annotate(
+    return with_validation_policies(records).annotate(
         drifted_environments=ArraySubquery(drift.order_by().values("environment")),
         newest_version_id=Subquery(versions.values("pk")[:1]),
         environment_values=ArraySubquery(values),

@@ -72,7 +72,7 @@ def test_registered_model_url_leads_to_the_one_model_page(imported_model, client
     assert client_for("olga").get(url).status_code == 404
     page = client_for("vera").get(url, follow=True)
     assert page.redirect_chain == [(page_urls(imported_model)["model"], 302)]
-    for text in ("Not validated", "Versions", "Alias champion of credit-risk was set"):
+    for text in ("Validation not required", "Versions", "Alias champion of credit-risk was set"):
         assert text in page.text
 
 

@@ -7,12 +7,17 @@ from deployments.actions.check_overdue import check_overdue
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.actions.submit_manual_result import submit_manual_result
 from models_registry.models import Finding
+from portal.model_inventory.summary import load_summaries
+from releases.actions.activate_baseline import activate_baseline
 from releases.actions.approve import approve
+from releases.models import PolicyActivation
 from releases.validation.findings import open_record_finding
 from tests.deployments.scenario import run
 from tests.models_registry.inventory.helpers import save
 from tests.releases.scenario import SECURITY
 from tests.releases.validation.helpers import condition, validate
+
+VALIDATION_GATE = {"name": "validation", "expression": "validation.current"}
 
 
 def deploy(cards, version, conditions):
@@ -36,6 +41,7 @@ def test_list_starts_with_what_is_due(cards, skip_days, client):
     validate(records["rejected"], by=cards.viktor, **rejection)
     for name, days in (("open", 20), ("overdue", 2)):
         validate(records[name], by=cards.viktor, days=90, conditions=[condition("mei", days)])
+    cards.scene.use_policy(gates=[VALIDATION_GATE], approvals=[])
     skip_days(5)
     client.force_login(cards.viktor)
     page = client.get("/models/")
@@ -57,6 +63,33 @@ def test_list_starts_with_what_is_due(cards, skip_days, client):
     assert "1 overdue condition" in client.get(records["overdue"].get_absolute_url()).text
     client.force_login(cards.olga)
     assert client.get("/models/").context["summaries"] == []
+
+
+@pytest.mark.parametrize(
+    ("tiers", "status"),
+    [(["high"], "not_validated_in_production"), (["low"], "validation_not_required")],
+)
+def test_missing_validation_is_a_problem_only_where_required(cards, version, client, tiers, status):
+    deploy(cards, version, [])
+    record = save(cards.project, "credit-model", risk_tier="high")
+    gate = VALIDATION_GATE | {"applies_to": {"model_risk_tiers": tiers}}
+    cards.scene.use_policy(gates=[gate], approvals=[])
+    update_environment(cards.staging, tier="production", by=cards.admin)
+    client.force_login(cards.viktor)
+    assert client.get("/models/").context["summaries"][0].status == status
+    assert client.get(record.get_absolute_url()).context["summary"].status == status
+
+
+@pytest.mark.parametrize(
+    ("tier", "status"), [("production", "not_validated"), ("testing", "validation_not_required")]
+)
+def test_baseline_requires_validation_in_its_scope(cards, tier, status):
+    record = save(cards.project, "credit-model", risk_tier="high")
+    cards.scene.use_policy(gates=[VALIDATION_GATE], approvals=[])
+    version = PolicyActivation.objects.get(environment=cards.staging, ended_at=None).policy_version
+    cards.scene.use_policy(gates=[], approvals=[])
+    activate_baseline(version, tiers=[tier], by=cards.admin)
+    assert load_summaries([record.pk])[0].status == status
 
 
 def test_validation_of_another_version_does_not_cover_production(cards, version, skip_days, client):
