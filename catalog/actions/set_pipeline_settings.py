@@ -35,12 +35,14 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
     default_branch: str = "",
     build_store: str = "",
     files: Sequence[str] = (),
+    other_images: Sequence[str] = (),
     by: User,
 ) -> Project:
     """Save the values. They take effect only when someone copies the pipeline to the repository.
 
     Args:
         files: the repository's files that build and deploy. They count like source paths.
+        other_images: the project's images that the pipeline does not build, such as imported sidecars.
 
     Raises:
         NotPermitted: without ``manage_service_accounts``.
@@ -66,12 +68,13 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
             "Enter an s3://, gs:// or https:// URL without credentials, or an absolute "
             "folder without spaces.",
         )
-    values = {
+    values: dict[str, object] = {
         "system": system,
         "running_version": running_version,
         "build_output": build_output,
     }
     values |= {name: value for name, value in optional.items() if value}
+    values |= {"other_images": sorted(other_images)} if other_images else {}
     # No file is removed, because its authors could then approve.
     all_files = clean_paths("files", sorted({*project.pipeline_files, *files}))
     if changed := apply_changes(

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Self
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
@@ -51,6 +51,14 @@ class TargetSpec:
         self.executor = executor
         self.timeout_seconds = timeout_seconds
         self.fields = fields
+
+    @classmethod
+    def of(cls, target: Target, **changes: Any) -> Self:
+        """Return the target's settings with these changes. Another executor gets its own timeout."""
+        executor = changes.pop("executor", target.executor)
+        timeout = target.timeout_seconds if executor == target.executor else None
+        current = {field.name: field.of(target) for field in _get_executor(executor).fields}
+        return cls(executor=executor, timeout_seconds=timeout, **current | changes)
 
 
 @governed(Safeguard.SECOND_PERSON)

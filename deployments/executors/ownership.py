@@ -30,6 +30,8 @@ class Owner:
     tool: str
     name: str
     executor: str
+    object_name: str = ""
+    """The name alone, without its kind."""
 
     def __str__(self) -> str:
         return f"{self.tool} ({self.name})" if self.name else self.tool
@@ -44,7 +46,7 @@ def find_owner(metadata: Mapping[str, Any]) -> Owner | None:
     marks = {**(metadata.get("labels") or {}), **(metadata.get("annotations") or {})}
     for key, tool, noun, executor in _MARKS:
         if name := marks.get(key, "").partition(":")[0]:
-            return Owner(tool, f"{noun} {name}", executor)
+            return Owner(tool, f"{noun} {name}", executor, name)
     # Argo CD 2 tracks by a label that most charts set too, so only its field manager proves it.
     managers = {entry.get("manager") for entry in metadata.get("managedFields") or []}
     return Owner("Argo CD", "", "gitops") if _ARGO_CD_MANAGER in managers else None

@@ -27,6 +27,7 @@ from deployments.executors.registry import get_executor
 from deployments.executors.watching import is_watched
 from deployments.executors.work import sanitize_message
 from deployments.models import ConnectionTestResult, Target, TargetTest
+from deployments.targets.helm_releases import find_helm_releases
 from deployments.targets.importing.configuration import read_configurations
 from deployments.targets.importing.inventory import read_inventory
 from deployments.targets.model_offers import find_model_offers
@@ -167,6 +168,8 @@ def _test_watch(target: Target) -> dict[str, Any]:
             inventory = read_inventory(cluster, target, workloads, configurations)
     except (PermanentError, TransientError) as error:
         inventory = {"error": error.sentence}  # this prevents only an import
+    if target.executor == "kubernetes" and (releases := find_helm_releases(target, workloads)):
+        inventory = {**inventory, "helm_releases": releases}
     return {
         "sentence": f"Namespace {target.namespace} can be watched.",
         "warnings": (

@@ -95,6 +95,10 @@ def find_model_offers(
     ]
 
 
+def parse_model_offer(stored: Mapping[str, Any]) -> ModelOffer:
+    return ModelOffer(**{**stored, "location": Location(*stored["location"])})
+
+
 def list_model_offers(target: Target) -> list[ModelOffer]:
     """Return the last test's references that have no binding. Runs no query if it found none."""
     test = getattr(target, "last_test", None)
@@ -109,7 +113,7 @@ def _link_unbound(target: Target, stored: list[dict[str, Any]]) -> Iterator[Mode
     artifacts = {artifact.name: artifact for artifact in list_model_artifacts(environment)}
     bound = set(map(Location.of, target.get_model_bindings()))
     for fields in stored:
-        offer = ModelOffer(**{**fields, "location": Location(*fields["location"])})
+        offer = parse_model_offer(fields)
         artifact, location, url = artifacts.get(offer.artifact), offer.location, ""
         if location in bound or (artifact and MODEL_VALUES_FIELD.find(target, artifact)):
             continue

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from django import forms
 
 from catalog.errors import InvalidInput
-from catalog.models import Artifact, ArtifactKind, User
+from catalog.models import Artifact, User
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.registry import get_executor
@@ -21,12 +21,11 @@ class Workload(NamedTuple):
     container: str
 
 
-def build_workload_field(state: SetupState, image: str, *, label: str) -> forms.CharField:
-    """Return a ``deployment/container`` field, prefilled with a workload that runs the image."""
+def build_workload_field(state: SetupState, *images: str, label: str) -> forms.CharField:
+    """Return a ``deployment/container`` field, prefilled with a workload that runs each image."""
     return forms.CharField(
         label=label,
-        max_length=127,
-        initial=_find_running_workload(state, image) or f"{image}/app",
+        initial=", ".join(_find_running_workload(state, name) or f"{name}/app" for name in images),
         help_text="Format: deployment/container. The Deployment is created if it does not exist.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
@@ -58,12 +57,19 @@ def binds_workloads(target: Target) -> bool:
     return get_executor(target).binds_workloads
 
 
+def list_binding_targets(state: SetupState) -> list[Target]:
+    """Return the targets in which images need a binding. An open import brings its own."""
+    importing = {pk for pk, request in state.imports.items() if not request.is_final}
+    return [
+        row for row in filter(binds_workloads, state.targets) if row.environment_id not in importing
+    ]
+
+
 def find_unbound_images(state: SetupState) -> Iterator[tuple[Target, Artifact]]:
     """Yield each target with each image that has no binding there."""
-    images = state.project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name")
-    for target in filter(binds_workloads, state.targets):
+    for target in list_binding_targets(state):
         bound = set(target.bindings.values_list("artifact", flat=True))
-        yield from ((target, image) for image in images if image.pk not in bound)
+        yield from ((target, image) for image in state.built_images if image.pk not in bound)
 
 
 def _list_containers(target: Target) -> Sequence[Mapping[str, str]]:

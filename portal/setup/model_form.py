@@ -1,7 +1,5 @@
 """The wizard's questions about one model."""
 
-import re
-from collections.abc import Iterator
 from typing import Any
 from urllib.parse import quote, unquote
 
@@ -10,20 +8,27 @@ from django import forms
 from catalog.artifacts.unmatched_authors import UnmatchedAuthor, find_unmatched_authors
 from catalog.models import IdentityKind, Invitation, RiskTier, User
 from catalog.permissions import GlobalPermission, has_global_permission
-from deployments.executors.registry import get_executor
-from deployments.models import Target
-from deployments.targets.model_offers import ModelOffer, list_model_offers
 from models_registry.display.metric_names import get_metric_direction
 from models_registry.models import RegisteredModel
 from portal.setup.assignments import OWNER, TRAINER
+from portal.setup.imports import list_importable_targets
+from portal.setup.model_references import build_references_field, find_references
+from portal.setup.model_scores import load_current_scores
 from portal.setup.project_policies import Document, find_metric_gate, list_metric_gates
 from portal.setup.state import SetupState
-from releases.forms.policy_rules.base import DecimalTextField, NamesField, build_checkboxes
-from releases.forms.policy_rules.gates import DIRECTIONS, FLOOR_HELP, TOLERANCE_HELP, ToleranceField
+from releases.forms.policy_rules.base import DecimalTextField, NamesField
+from releases.forms.policy_rules.gates import DIRECTIONS, FLOOR_HELP, ToleranceField
 from releases.model_review.imported_metrics import list_metric_names
 from releases.policy.editors import can_edit_policy
 
-METRIC_FIELDS = ("metric", "greater_is_better", "threshold", "min_absolute_change")
+METRIC_FIELDS = (
+    "metric",
+    "greater_is_better",
+    "threshold",
+    "min_absolute_change",
+    "min_relative_change",
+)
+_TOLERANCE = "-0.02"
 
 
 class ModelSetupForm(forms.Form):
@@ -41,17 +46,10 @@ class ModelSetupForm(forms.Form):
                 self._add_policy_fields(version.document)
         self._add_record_fields()
         self._add_trainer_fields()
-        self.references = {
-            f"{target.environment.name}: {offer.label}": (target, offer)
-            for target, offer in _find_references(state, model)
-        }
+        self.references = {row.label: row for row in find_references(state.targets, model)}
         if self.references:
-            self.initial["references"] = list(self.references)
-            self.fields["references"] = build_checkboxes(
-                "Model references",
-                ((key, f"{key} ({offer.text})") for key, (_, offer) in self.references.items()),
-                "Gatehouse writes the approved version to these variables.",
-            )
+            self.fields["references"] = build_references_field(self.references)
+        self._add_import_field()
         self.fields["is_automatic"] = forms.BooleanField(
             label="Request each new version automatically",
             required=False,
@@ -69,11 +67,13 @@ class ModelSetupForm(forms.Form):
                 self.initial |= current
                 names = list(dict.fromkeys([*names, current["metric"]]))
             else:
-                self.initial["min_absolute_change"] = current.get("min_absolute_change")
+                # An absolute tolerance suits only the metric that it was chosen for.
+                self.initial["min_relative_change"] = current.get("min_relative_change", _TOLERANCE)
+            scores = load_current_scores(self.state, self.model)
             self.fields |= {
                 "metric": forms.ChoiceField(
-                    choices=[(name, name) for name in names],
-                    help_text=f"Imported with {self.model.name}.",
+                    choices=[(name, scores.describe(name)) for name in names],
+                    help_text=f"With the scores of {scores.origin}.",
                 )
                 if names
                 else forms.CharField(
@@ -87,7 +87,13 @@ class ModelSetupForm(forms.Form):
                     ),
                 ),
                 "threshold": DecimalTextField(label="Floor", required=True, help_text=FLOOR_HELP),
-                "min_absolute_change": ToleranceField(label="Tolerance", help_text=TOLERANCE_HELP),
+                "min_relative_change": ToleranceField(
+                    label="Relative tolerance",
+                    help_text="How much worse than the deployed version it may be: 0.02 is 2%.",
+                ),
+                "min_absolute_change": ToleranceField(
+                    label="Absolute tolerance", help_text="The same limit, in the metric's unit."
+                ),
             }
         for gate in (gate for gate in document["gates"] if "fairness" in gate):
             self.fields["attributes"] = NamesField(
@@ -95,6 +101,15 @@ class ModelSetupForm(forms.Form):
                 required=True,
                 initial=gate["fairness"].get("attributes"),
                 help_text="The groups that your fairness report compares. For example: sex, age",
+            )
+
+    def _add_import_field(self) -> None:
+        if list_importable_targets(self.state):
+            self.fields["imports"] = forms.BooleanField(
+                label="Import what already runs",
+                required=False,
+                initial=True,
+                help_text="Requests approval for what the Import step lists. Nothing in the cluster changes.",
             )
 
     def _add_record_fields(self) -> None:
@@ -174,15 +189,3 @@ def _list_people(state: SetupState) -> dict[str, User | Invitation]:
     people: list[User | Invitation] = [*members.order_by("username")]
     people += [row for row in state.invitations if row.invited_by_id == state.caller.pk]
     return {_get_key(person): person for person in people}
-
-
-def _find_references(
-    state: SetupState, model: RegisteredModel
-) -> Iterator[tuple[Target, ModelOffer]]:
-    """Also match by text, because the connection test may have run before the import."""
-    uri = re.compile(rf"models:/{re.escape(model.name)}[/@]")
-    for target in (row for row in state.targets if not get_executor(row).takes_values(row)):
-        for offer in list_model_offers(target):
-            is_match = offer.artifact == model.artifact.name or uri.match(offer.text)
-            if is_match and offer.is_whole_value and offer.location.variable:
-                yield target, offer

@@ -22,14 +22,18 @@ from catalog.models import (
 )
 from catalog.permissions import Permission
 from catalog.protection.reviewers import find_without_second_reviewer
+from deployments.executors.watching import is_watched
 from deployments.models import DeploymentState, Target
+from deployments.targets.helm_releases import get_helm_releases
 from integrations.ci_identity.models import Trust
+from integrations.ci_identity.pipelines.plan import list_other_images
 from models_registry.models import RegisteredModel, Registry
 from releases.models import ChangeRequest, PolicyActivation, PolicyVersion
 from releases.models.model_subscription import get_releasable_versions
 from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.rule_groups import group_rules_by_condition
+from releases.states import ACTIVE_STATES, ChangeRequestState
 
 
 @dataclass
@@ -134,15 +138,52 @@ class SetupState:
     def first_final_deployment(self) -> ChangeRequest | None:
         """The request that completed the setup."""
         deployed = self.project.change_requests.filter(
-            environment__in=self.final_environments, deployments__state=DeploymentState.SUCCEEDED
+            environment__in=self.final_environments,
+            deployments__state=DeploymentState.SUCCEEDED,
+            imported__isnull=True,
         )
         return deployed.select_related("release", "environment").order_by("number").first()
 
     @cached_property
     def has_deployments(self) -> bool:
-        return self.project.change_requests.filter(
-            deployments__state=DeploymentState.SUCCEEDED
-        ).exists()
+        return bool(self.deployed_environment_ids)
+
+    @cached_property
+    def deployed_environment_ids(self) -> set[int]:
+        deployed = self.project.change_requests.filter(deployments__state=DeploymentState.SUCCEEDED)
+        return set(deployed.order_by().values_list("environment", flat=True).distinct())
+
+    @cached_property
+    def imports(self) -> dict[int, ChangeRequest]:
+        """The newest import of each environment that is open or has succeeded, by environment ID."""
+        watched = [target.environment_id for target in self.targets if is_watched(target)]
+        requests = self.project.change_requests.filter(
+            environment__in=watched,
+            state__in=[*ACTIVE_STATES, ChangeRequestState.DEPLOYED],
+            imported__isnull=False,
+        )
+        rows = requests.select_related("environment").order_by("environment__position", "number")
+        return {request.environment_id: request for request in rows}
+
+    @cached_property
+    def new_targets(self) -> list[Target]:
+        """The watched targets that have neither a deployment nor an import."""
+        return [
+            target
+            for target in filter(is_watched, self.targets)
+            if target.environment_id not in {*self.deployed_environment_ids, *self.imports}
+        ]
+
+    @cached_property
+    def unimported_targets(self) -> list[Target]:
+        """Those in which the last connection test found workloads."""
+        tests = ((target, getattr(target, "last_test", None)) for target in self.new_targets)
+        return [target for target, test in tests if test and test.workloads]
+
+    @cached_property
+    def helm_targets(self) -> list[Target]:
+        """Those that deploy with Helm, or whose workloads Helm has installed."""
+        return [row for row in self.new_targets if row.executor == "helm" or get_helm_releases(row)]
 
     @cached_property
     def invitations(self) -> list[Invitation]:
@@ -179,15 +220,24 @@ class SetupState:
 
     @cached_property
     def has_builds(self) -> bool:
-        """Whether any artifact version is registered, other than those from a model registry."""
-        return ArtifactVersion.objects.filter(
+        """Whether any artifact version is registered, other than by a model registry or an import."""
+        imports = ChangeRequest.objects.filter(
+            release__items__artifact_version=OuterRef("pk"), imported__isnull=False
+        )
+        versions = ArtifactVersion.objects.filter(
             artifact__project=self.project, model_version=None
-        ).exists()
+        )
+        return versions.exclude(Exists(imports), commit="").exists()
 
     @cached_property
-    def first_image(self) -> Artifact | None:
-        """The project's oldest image."""
-        return self.project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("pk").first()
+    def images(self) -> list[Artifact]:
+        return list(self.project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name"))
+
+    @property
+    def built_images(self) -> list[Artifact]:
+        """The images that the project's pipeline builds."""
+        others = list_other_images(self.project)
+        return [image for image in self.images if image.name not in others]
 
     @cached_property
     def users_by_role(self) -> dict[str, set[int]]:

@@ -83,7 +83,7 @@ class SetupPage(ProjectPage):
             ],
             "is_model_path": state.is_model_path,
             "has_builds": state.has_builds,
-            "has_policies": bool(state.policies),
+            "may_skip_ahead": bool(state.policies or state.helm_targets),
             "snippet": build_snippet(self.project)
             if state.has_ci_credential and not state.has_builds
             else None,

@@ -132,7 +132,7 @@ class Reader:
 
     def choose(self, step: str) -> None:
         option, label = step.removeprefix("`").split("` in **")
-        self.page.get_by_role("combobox", name=label).select_option(label=option)
+        self.page.get_by_role("combobox", name=label).select_option(option)  # by label or value
 
     def check(self, label: str) -> None:
         self.page.get_by_label(label, exact=True).check()

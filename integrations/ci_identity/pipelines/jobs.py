@@ -132,7 +132,10 @@ def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
             ["--report", reports] if plan.reports else []
         )
         yield f"  {_CLI} register {output} {shlex.join([*options, '--rebuild'])}{upload}"
-    yield f"  {_CLI} release\nfi"
+    # An imported chart or image can have the same version as the build.
+    named = plan.images if plan.has_other_content else []
+    names = [word for image in named for word in ("--artifact", image)]
+    yield f"  {_CLI} {shlex.join(['release', *names])}\nfi"
 
 
 def _build_and_request(plan: PipelinePlan, export: str) -> Iterator[str]:

@@ -1,5 +1,6 @@
 """What a project's pipeline has to do, derived from its current configuration."""
 
+from collections.abc import Sequence
 from typing import Final
 
 from django.conf import settings
@@ -33,6 +34,7 @@ class PipelinePlan:
             "" if self.builds_image else project.pipeline_settings.get("build_store", "")
         )
         images = project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name")
+        images = images.exclude(name__in=list_other_images(project))
         self.images = list(images.values_list("name", flat=True)) if self.builds_image else []
         kinds = (
             [ArtifactKind.IMAGE] if self.builds_image else [ArtifactKind.FILE, ArtifactKind.PACKAGE]
@@ -70,6 +72,12 @@ class PipelinePlan:
         return [f"{name}.json" for name in self.images] if len(self.images) > 1 else [self._output]
 
     @property
+    def has_other_content(self) -> bool:
+        """Whether the project has a chart or images that the pipeline does not build."""
+        charts = self.project.artifacts.filter(kind=ArtifactKind.CHART)
+        return bool(list_other_images(self.project)) or charts.exists()
+
+    @property
     def runs_deploy_command(self) -> bool:
         return any(map(is_pipeline_target, self.environments))
 
@@ -83,6 +91,12 @@ class PipelinePlan:
         """Whether Gatehouse starts every deployment, so that no job has to wait for one."""
         deployed = filter(is_pipeline_target, self.environments)
         return self.runs_deploy_command and all("trigger" in row.target.options for row in deployed)
+
+
+def list_other_images(project: Project) -> Sequence[str]:
+    """Return the names of the project's images that its pipeline does not build."""
+    names: Sequence[str] = project.pipeline_settings.get("other_images", ())
+    return names
 
 
 def is_pipeline_target(environment: Environment) -> bool:

@@ -16,6 +16,7 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.registry import get_executor
 from deployments.models import Cluster, ConnectionTestResult
+from deployments.targets.helm_releases import get_helm_releases
 from deployments.views.clusters import NewClusterForm
 from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_VALIDATOR
 from models_registry.models.registry_kind import DEFAULT_KIND
@@ -193,6 +194,8 @@ class EnvironmentsStep(SetupStep):
                 is_ready = False
                 is_pending = is_pending or test.result == ConnectionTestResult.WAITING
                 messages.append(f"{name}: {test.sentence or 'testing the connection…'}")
+            elif target in state.helm_targets and get_helm_releases(target):
+                messages.append(f"{name}: connected. Helm manages its workloads.")
             else:
                 mode = ", in report-only mode" if environment.report_only else ""
                 description = f"deployed {get_executor(target).adverb}{mode}."
@@ -264,7 +267,10 @@ def _configure_target(environment: Environment, fields: dict[str, Any], state: S
     namespace = fields["namespace"].replace("*", environment.name)
     cluster = Cluster.objects.get(pk=fields["reached"])
     spec = TargetSpec(executor="kubernetes", cluster=cluster, namespace=namespace)
-    set_target(environment, spec, by=state.caller)
+    current = getattr(environment, "target", None)
+    place = current and (current.executor, current.cluster, current.namespace)
+    if place != ("helm", cluster, namespace):
+        set_target(environment, spec, by=state.caller)
     request_connection_test(environment, prepare=True, by=state.caller)
 
 

@@ -2,29 +2,29 @@
 
 import copy
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from functools import partial
 from typing import Any, Final
 
 from django import forms
 from django.conf import settings
 from django.urls import reverse
-from django.utils.text import capfirst
 
 from catalog.actions.update_environment import update_environment
 from catalog.errors import InvalidState
 from catalog.models import ArtifactKind
-from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
-from deployments.actions.add_binding import BindingSpec, add_binding
 from models_registry.inventory.actions.save_record import save_inventory_record
 from models_registry.models import RegisteredModel
 from portal.setup.assignments import OWNER, TRAINER, assign
 from portal.setup.bindings import binds_workloads
+from portal.setup.imports import list_importable_targets, request_imports
 from portal.setup.model_form import METRIC_FIELDS, ModelSetupForm, find_unmatched_trainers
+from portal.setup.model_references import plan_bindings
 from portal.setup.project_policies import list_metric_gates, publish_document, set_model_metric
 from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
+from portal.setup.writes import Write, apply_writes
 from releases.actions.activate_policy import activate_policy
 from releases.actions.model_subscriptions import set_model_subscription
 from releases.policy.editors import describe_editors
@@ -36,7 +36,6 @@ _TRAINING_LINE_HELP: Final = (
     "version's number. It needs the Gatehouse CLI, and the trainer's or the job's token in "
     "GATEHOUSE_TOKEN, with the scopes read, artifacts and releases."
 )
-Write = Callable[..., object]
 
 
 class ModelStep(SetupStep):
@@ -104,17 +103,14 @@ class ModelStep(SetupStep):
         """A write that needs a second person is proposed, and the others continue."""
         if not fields:
             raise InvalidState("Connect a registry with a model, and choose the policies first.")
-        message = "Model saved."
         with review_together():
-            for write in (*_plan_policies(state, fields), *_plan_settings(state, fields)):
-                try:
-                    write(by=state.caller)
-                except ApprovalRequired as required:
-                    change = required.config_change
-                    message += (
-                        f" {capfirst(str(change))} waits for a second person: {change.summary}."
-                    )
-        return message
+            writes = [*_plan_policies(state, fields), *_plan_settings(state, fields)]
+            messages = apply_writes(writes, by=state.caller)
+            if fields.get("imports"):
+                messages += request_imports(state, list_importable_targets(state))
+            # Last, so that the first automatic request finds everything in place.
+            messages += apply_writes([_plan_subscription(fields)], by=state.caller)
+        return " ".join(["Model saved.", *messages])
 
 
 def _select_model(state: SetupState) -> RegisteredModel:
@@ -147,20 +143,21 @@ def _plan_policies(state: SetupState, fields: dict[str, Any]) -> Iterator[Write]
 
 
 def _plan_settings(state: SetupState, fields: dict[str, Any]) -> Iterator[Write]:
-    """Automatic requests come last, so that the first one finds everything in place."""
     project, model, artifact = state.project, fields["model"], fields["model"].artifact
     for key in ("purpose", "risk_tier"):
         yield partial(save_inventory_record, project, artifact.name, {key: fields[key]})
     yield partial(assign, project, OWNER, artifact.name, fields["owner"])
     for name, person in fields["trainers"].items():
         yield partial(assign, project, TRAINER, name, person)
-    for target, offer in fields["references"]:
-        yield partial(add_binding, target.environment, artifact, BindingSpec(**offer.binding))
+    yield from plan_bindings(fields["references"], model)
     was_automatic = hasattr(model, "subscription") and model.subscription.is_active
     if fields["is_automatic"] and not was_automatic:
         for environment in state.environments[1:]:
             yield partial(update_environment, environment, auto_promote=True)
-    yield partial(set_model_subscription, model, is_active=fields["is_automatic"])
+
+
+def _plan_subscription(fields: dict[str, Any]) -> Write:
+    return partial(set_model_subscription, fields["model"], is_active=fields["is_automatic"])
 
 
 def _describe_model(state: SetupState, model: RegisteredModel) -> Iterator[str]:

@@ -14,173 +14,32 @@ from catalog.actions.grant_membership import grant_membership
 from catalog.actions.issue_token import issue_token
 from catalog.actions.set_pipeline_settings import set_pipeline_settings
 from catalog.actions.update_project import update_project
-from catalog.artifacts.source_paths import ANY_ARTIFACT, MAX_PATHS, clean_paths
-from catalog.errors import InvalidInput
-from catalog.forms.conditional_fields import show_field_when
-from catalog.models import ApiToken, ArtifactKind, Role, ServiceAccount
-from catalog.models.artifact import ARTIFACT_NAME_VALIDATOR
+from catalog.artifacts.source_paths import ANY_ARTIFACT, MAX_PATHS
+from catalog.models import ArtifactKind, Role, ServiceAccount
 from catalog.models.service_account import CI_JOB_SCOPES
 from catalog.permissions import Permission
 from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
-from deployments.executors.fields import PLAIN_TEXT_ATTRS
-from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT, is_pipeline_target
+from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
 from integrations.git_providers.actions.set_release_branches import set_release_branches
 from portal.setup.bindings import (
     bind_image,
-    binds_workloads,
-    build_workload_field,
     find_unbound_images,
-    parse_workload,
 )
 from portal.setup.oidc import (
-    CLAIM_FIELDS,
-    build_oidc_fields,
     get_deploy_branch,
     trust_deployment_job,
     trust_repository,
 )
+from portal.setup.pipeline_form import PipelineForm, find_newest_token
 from portal.setup.state import SetupState
 from portal.setup.step import OneTimeResult, SetupStep, StepProgress
 
 _CI_ROLE: Final = "ci"
 _BUILD_FILES: Final = ("Dockerfile", "build.sh", "deploy.sh")
 _TOKEN_LIFETIME: Final = timedelta(days=90)
-
-
-class PipelineForm(forms.Form):
-    """Choose the CI system, how it signs in, and what it builds."""
-
-    system = forms.ChoiceField(
-        label="CI system", choices=[(kind, system.title) for kind, system in CI_SYSTEMS.items()]
-    )
-    use_token = forms.BooleanField(
-        label="Use a token instead of OIDC",
-        required=False,
-        help_text="With OIDC, jobs prove which repository they belong to, and there is no "
-        "secret to store. A token expires after 90 days.",
-    )
-    running_version = forms.CharField(
-        label="Version in production today",
-        required=False,
-        help_text="Its Git tag or commit. Two people approve the first release, which covers the commits "
-        "since then. Leave empty for a new service.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    build_output = forms.CharField(
-        label="Build output",
-        initial=DEFAULT_BUILD_OUTPUT,
-        required=False,
-        help_text="Keep this for a container image. Otherwise, enter the file that you deploy, "
-        "such as dist/app.tar.gz.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    source_paths = forms.CharField(
-        label="Folders in a monorepo",
-        required=False,
-        help_text="Such as services/api, libs. Commits to other folders then add no authors. The pipeline "
-        "file, Dockerfile, build.sh and deploy.sh always count. Leave empty for the whole repository.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    build_store = forms.CharField(
-        label="Where builds are kept",
-        required=False,
-        help_text="Not for images. CI artifacts expire, so name a bucket, URL or shared folder from which "
-        "a rollback can fetch the file, such as s3://acme-builds.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    default_branch = forms.CharField(
-        label="Default branch",
-        initial="main",
-        required=False,
-        help_text="The job that deploys one request runs here. Anyone who can push a trusted branch or tag "
-        "can act as CI, so protect both.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-    branch = forms.CharField(
-        label="Release branch",
-        required=False,
-        help_text="Each commit on it becomes a release. Leave empty to release tags.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-    )
-
-    def __init__(self, state: SetupState, data: Any = None) -> None:
-        super().__init__(data, initial=state.project.pipeline_settings)
-        self.project = state.project
-        if not (state.reads_code_reviews or self.initial.get("branch")):
-            del self.fields["branch"]
-        elif not self.initial:
-            self.fields["branch"].initial = "main"
-        if state.project.source_paths or not state.permissions.has(Permission.MANAGE_PROJECT):
-            del self.fields["source_paths"]
-        oidc_fields = dict(build_oidc_fields())
-        self.fields |= oidc_fields
-        self.order_fields(["system", "use_token", *oidc_fields, "default_branch"])
-        show_field_when(self.fields["default_branch"], "system", CLAIM_FIELDS, is_needed=True)
-        self.fields["default_branch"].widget.attrs["data-unless"] = "use_token"
-        if not any(map(is_pipeline_target, state.environments)):
-            del self.fields["default_branch"], self.fields["build_store"]
-        show_field_when(self.fields["use_token"], "system", CLAIM_FIELDS)
-        if token := _find_newest_token(state):
-            self.fields["use_token"].initial = not build_snippet(state.project).uses_oidc
-            # The name identifies the token, so a resubmitted form does not ask for another.
-            self.fields[f"token_after_{token.pk}"] = forms.BooleanField(
-                label="Create another token",
-                required=False,
-                help_text="The current token stays valid until it expires or you revoke it.",
-            )
-        has_bindings = (
-            state.first_image is not None and next(find_unbound_images(state), None) is None
-        )
-        if state.has_builds or has_bindings or not any(map(binds_workloads, state.targets)):
-            return
-        name = state.first_image.name if state.first_image else f"{state.project.slug}-api"
-        self.fields["image"] = forms.CharField(
-            label="Image name",
-            initial=name,
-            disabled=state.first_image is not None,
-            max_length=200,
-            validators=[ARTIFACT_NAME_VALIDATOR],
-            help_text="The first image that the pipeline builds, without registry or tag.",
-            widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
-        )
-        self.fields["workload"] = build_workload_field(state, name, label="Workload")
-
-    def clean_source_paths(self) -> list[str]:
-        paths = list(filter(str.strip, self.cleaned_data["source_paths"].split(",")))
-        try:
-            return clean_paths("source_paths", paths)
-        except InvalidInput as error:
-            raise forms.ValidationError(error.message) from error
-
-    def clean_build_store(self) -> str:
-        """A shell script usually runs on one machine, which can keep the builds."""
-        fields = self.cleaned_data
-        if fields["build_store"] or (fields.get("build_output") or DEFAULT_BUILD_OUTPUT).endswith(
-            ".json"
-        ):
-            return str(fields["build_store"])
-        if fields.get("system") == "shell":
-            return "~/gatehouse-builds"
-        raise forms.ValidationError(
-            "Enter where builds are kept. The deployment job fetches the file from there."
-        )
-
-    def clean(self) -> None:
-        """Require the IDs for OIDC, unless none is entered and the CI system is already trusted."""
-        fields, kind = self.cleaned_data, self.cleaned_data.get("system", "")
-        fields["use_token"] = fields["use_token"] or kind not in CLAIM_FIELDS
-        if fields["use_token"]:
-            return
-        names = [f"{kind}_{claim}" for claim in CLAIM_FIELDS[kind]]
-        fields["add_trust"] = any(map(fields.get, names))
-        has_new_ref = fields.get("branch", "") != self.initial.get("branch", "")
-        if fields["add_trust"] or has_new_ref or not build_snippet(self.project, kind).uses_oidc:
-            for name in (*names, f"{kind}_issuer"):
-                if not fields.get(name):
-                    self.add_error(name, "Enter this value, or use a token instead.")
 
 
 class PipelineStep(SetupStep):
@@ -228,6 +87,7 @@ class PipelineStep(SetupStep):
             running_version=fields["running_version"],
             build_output=fields["build_output"] or DEFAULT_BUILD_OUTPUT,
             files=[CI_SYSTEMS[kind].file_name, *_BUILD_FILES],
+            other_images=[row.name for row in state.images if row.name not in fields["image"]],
             by=state.caller,
         )
         state.project.pipeline_settings = saved.pipeline_settings
@@ -235,8 +95,7 @@ class PipelineStep(SetupStep):
         _set_source_paths(state, fields.get("source_paths"))
         if fields.get("branch") and fields["branch"] != previous_branch:
             _add_release_branch(state, fields["branch"])
-        if "image" in fields:
-            _bind_first_image(state, fields)
+        _declare_images(state, fields)
         account = _get_or_create_account(state)
         if not fields["use_token"]:
             with review_together():
@@ -247,7 +106,7 @@ class PipelineStep(SetupStep):
                         state.project, get_deploy_branch(state.project), by=state.caller
                     )
             return "Your pipeline is ready to copy."
-        if (current := _find_newest_token(state)) and not fields.get(f"token_after_{current.pk}"):
+        if (current := find_newest_token(state)) and not fields.get(f"token_after_{current.pk}"):
             return (
                 "Saved. Your token is still valid. If you need a new one, select "
                 "“Change connection” and “Create another token”."
@@ -287,13 +146,6 @@ def _add_release_branch(state: SetupState, branch: str) -> None:
                 )
 
 
-def _find_newest_token(state: SetupState) -> ApiToken | None:
-    tokens = ApiToken.objects.usable().filter(
-        user__service_account__project=state.project, user__username=f"{state.project.slug}-ci"
-    )
-    return tokens.order_by("pk").last()
-
-
 def _get_or_create_account(state: SetupState) -> ServiceAccount:
     name = f"{state.project.slug}-ci"
     account = ServiceAccount.objects.filter(project=state.project, user__username=name).first()
@@ -307,15 +159,17 @@ def _get_or_create_account(state: SetupState) -> ServiceAccount:
     return account
 
 
-def _bind_first_image(state: SetupState, fields: dict[str, Any]) -> None:
-    """Bind the image before its first build; otherwise the first change request would be blocked."""
-    workload = parse_workload("workload", fields["workload"])
-    image = declare_artifact(
-        state.project, name=fields["image"], kind=ArtifactKind.IMAGE, by=state.caller
-    )
-    for target, artifact in list(find_unbound_images(state)):
-        if artifact == image:
-            bind_image(target, image, workload, by=state.caller)
+def _declare_images(state: SetupState, fields: dict[str, Any]) -> None:
+    """Declare the images, so that the pipeline names them, and bind them before their first build."""
+    known = {image.name for image in state.images}
+    for name in fields["image"]:
+        if name not in known:
+            declare_artifact(state.project, name=name, kind=ArtifactKind.IMAGE, by=state.caller)
+    del state.images
+    workloads = dict(zip(fields["image"], fields.get("workload", ()), strict=False))
+    for target, image in list(find_unbound_images(state)):
+        if image.name in workloads:
+            bind_image(target, image, workloads[image.name], by=state.caller)
 
 
 STEP: Final = PipelineStep()

@@ -50,12 +50,14 @@ class FirstReleaseStep(SetupStep):
                 )
             ]
             return StepProgress(is_done=True, messages=messages)
-        if not (state.has_builds or state.configured_models or project.releases.exists()):
+        imported = project.change_requests.filter(imported__isnull=False).values("release")
+        has_release = project.releases.exclude(pk__in=imported).exists()
+        if not (state.has_builds or state.configured_models or has_release):
             return StepProgress()
         if next(find_unbound_images(state), None):
             return StepProgress(messages=["Choose a workload for each image."])
-        requests = project.change_requests.select_related("release", "environment")
-        newest = requests.order_by("-number").first()
+        requests = project.change_requests.filter(imported__isnull=True)
+        newest = requests.select_related("release", "environment").order_by("-number").first()
         if newest:
             detail = ChangeRequestDetail.load(newest.number, state.caller)
             return StepProgress(
@@ -66,13 +68,7 @@ class FirstReleaseStep(SetupStep):
                 links=[(get_change_request_url(newest.number), f"View {newest.label}")],
                 is_pending=True,
             )
-        subscriptions = (model.subscription for model in state.configured_models)
-        if any(row.is_active and not row.skip_reason for row in subscriptions):
-            return StepProgress(messages=["Requesting the newest model version…"], is_pending=True)
-        has_release = project.releases.exists()
-        route = "releases:new-change-request" if has_release else "releases:new-release"
-        label = "New change request" if has_release else "Create release"
-        return StepProgress(links=[(reverse(route, args=[project.slug]), label)], is_pending=True)
+        return _describe_wait(state, has_release=has_release)
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
         return BindingsForm(state, data) if next(find_unbound_images(state), None) else None
@@ -83,6 +79,19 @@ class FirstReleaseStep(SetupStep):
             field = f"runs_{image.pk}"
             bind_image(target, image, parse_workload(field, fields[field]), by=state.caller)
         return "Bindings saved."
+
+
+def _describe_wait(state: SetupState, *, has_release: bool) -> StepProgress:
+    """Say what opens the first change request."""
+    subscriptions = (model.subscription for model in state.configured_models)
+    if any(row.is_active and not row.skip_reason for row in subscriptions):
+        return StepProgress(messages=["Requesting the newest model version…"], is_pending=True)
+    if state.imports and not (state.has_builds or has_release):
+        message = "Waiting for a new model version or the first build."
+        return StepProgress(messages=[message], is_pending=True)
+    route = "releases:new-change-request" if has_release else "releases:new-release"
+    label = "New change request" if has_release else "Create release"
+    return StepProgress(links=[(reverse(route, args=[state.project.slug]), label)], is_pending=True)
 
 
 STEP: Final = FirstReleaseStep()

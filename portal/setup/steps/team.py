@@ -63,7 +63,14 @@ class TeamForm(forms.Form):
             self.fields[f"for_{_TRAINER_ROLE}"] = PeopleField(
                 label="Data scientists",
                 required=False,
-                help_text="They train models. List them above as well if they review code.",
+                help_text="They train models.",
+            )
+            self.fields["trainers_review_code"] = forms.BooleanField(
+                label="The data scientists also approve code",
+                required=False,
+                initial=not state.users_by_role[_MEMBER_ROLE] - {state.caller.pk},
+                help_text="They also get the role Developer. Your own code and imports need another "
+                "developer's approval.",
             )
         for rule in find_understaffed_rules(state):
             if _MEMBER_ROLE not in rule.roles:
@@ -139,6 +146,8 @@ class TeamForm(forms.Form):
         grants = list(people.items())
         if self.is_model_path:
             members = [*lists["members"].labels] if "members" in lists else []
+            if fields.get("trainers_review_code"):
+                members += [person for person, slug in grants if slug == _TRAINER_ROLE]
             members += [self.caller] if fields.get("include_me") else []
             grants = list(dict.fromkeys([*((person, _MEMBER_ROLE) for person in members), *grants]))
         grants += self._list_incident_roles(grants)

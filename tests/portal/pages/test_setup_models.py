@@ -41,7 +41,6 @@ from tests.support.previews import confirm
 
 __all__ = ["anna", "fake_mlflow"]
 TEAM = {
-    "members": "dana@example.com",
     "for_data-scientist": "dana@example.com",
     "for_risk_or_validator": "rita",
 }
@@ -170,7 +169,7 @@ def test_answers_reach_policy_inventory_and_invited_owner(wizard):
         "metric": "accuracy",
         "greater_is_better": True,
         "threshold": "0.7",
-        "min_absolute_change": "-0.01",
+        "min_relative_change": "-0.02",
     }
     before = wizard.version
     assert "Model saved" in page_text(wizard.submit("model"))
@@ -201,11 +200,39 @@ def test_second_project_has_its_own_regression_metric(wizard, start):
         other.submit("model", **ANSWERS, metric="spread")
     )
     page = other.submit(
-        "model", **ANSWERS | {"threshold": "4", "risk_tier": "low"}, min_absolute_change=""
+        "model", **ANSWERS | {"threshold": "4", "risk_tier": "low"}, min_relative_change=""
     )
     assert "waits for a second person: Lower the risk tier" in page_text(page)
     assert other.metric == {"metric": "rmse", "greater_is_better": False, "threshold": "4"}
     assert wizard.version == before
+
+
+def test_form_shows_the_deployed_or_newest_score_but_none_from_training_data(start):
+    wizard = start(rmse=24812.4, training_rmse=3)
+    wizard.submit("people", **TEAM)
+    page = page_text(wizard.client.get("/projects/loans/set-up/"))
+    assert "With the scores of the newest version, 1." in page
+    assert "rmse: 24,812 on an unnamed dataset" in page
+    assert "training_rmse (training data only)" in page
+
+    before = wizard.version.document["gates"][0]["compare"]
+    wizard.submit("model", **ANSWERS | {"threshold": "30000", "trainer:dk": "dana@example.com"})
+    after = wizard.version.document["gates"][0]["compare"]
+    assert after | {"metrics": None} == before | {"metrics": None}
+    join(wizard)
+    wizard.run_workers()
+    deploy_newest(wizard)
+    wizard.train(rmse=20000)
+    page = page_text(wizard.client.get("/projects/loans/set-up/"))
+    assert "version 1, which runs in production" in page and "rmse: 24,812" in page
+
+
+@pytest.mark.parametrize("approves_code", [True, False])
+def test_trainer_is_the_second_developer_by_default(start, approves_code):
+    wizard = start()
+    wizard.submit("people", **TEAM, **{} if approves_code else {"trainers_review_code": False})
+    roles = set(wizard.project.invitations.values_list("role__slug", flat=True))
+    assert ("developer" in roles) == approves_code
 
 
 def test_second_model_gets_its_own_gate(wizard):
