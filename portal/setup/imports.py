@@ -14,7 +14,7 @@ from deployments.targets.importing.plan import plan_import
 from deployments.targets.importing.readings import get_inventory, wait_for_inventory
 from portal.setup.state import SetupState
 
-_REASON: Final = "Adopt what ran before the project was set up."
+_REASON: Final = "Import the running service during setup."
 
 
 def list_importable_targets(state: SetupState) -> list[Target]:

@@ -70,7 +70,7 @@ class TargetFacts(FactGroup):
 
     @fact
     def needed_additions(self) -> list[Addition]:
-        """The deployed chart and images that the release needs, apart from what was added to it."""
+        """The deployed chart and images that the release's own versions need."""
         change = self._change
         own = [
             row.artifact_version for row in change.items if row.source_id == change.release.base_id

@@ -55,7 +55,8 @@ def create_pipeline(service: PriceService) -> None:
     reader.follow("Choose `Shell script` in **CI system**, and select **Create pipeline**.")
     service.pipeline_token = copy(reader, "New token for your pipeline")
     (reader.directory / f"{service.slug}-release.sh").write_text(copy(reader, "Your pipeline"))
+    reader.select("View confirmation")
+    confirmation = reader.page.url
     company.sign_in("rita")
-    [change] = company.get(f"config-changes/?project={service.slug}&state=pending")["results"]
-    reader.open(f"{company.url}/config-changes/{change['id']}/")
+    reader.open(confirmation)
     reader.select("Approve")

@@ -67,10 +67,12 @@ class PipelineStep(SetupStep):
             return StepProgress(messages=[message] if state.policies else [], is_optional=True)
         if not state.has_ci_credential:
             return StepProgress()
-        return StepProgress(
-            messages=["Waiting for the first build. This page updates automatically."],
-            is_pending=True,
-        )
+        messages, links = ["Waiting for the first build. This page updates automatically."], []
+        if (token := find_newest_token(state)) and not token.is_confirmed:
+            messages.append("Production is protected, so ask your reviewer to confirm the token.")
+            url = reverse("catalog:config-change", args=[token.confirmation_id])
+            links.append((url, "View confirmation"))
+        return StepProgress(messages=messages, links=links, is_pending=True)
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form:
         return PipelineForm(state, data)
