@@ -63,7 +63,9 @@ def record_model_plots(version: ModelVersion, download: PlotDownload) -> None:
 
 
 def _build_plot(version: ModelVersion, item: DownloadedPlot) -> ModelPlot:
-    plot = ModelPlot(version=version, **asdict(item.remote), **item.image._asdict())
+    fields = asdict(item.remote)
+    del fields["file"]
+    plot = ModelPlot(version=version, **fields, **item.image._asdict())
     plot.sha256, plot.size = hash_stream(BytesIO(item.content))
     plot.evaluated_at = item.remote.evaluated_at or plot.imported_at
     return plot

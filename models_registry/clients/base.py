@@ -157,7 +157,12 @@ class RemoteFile:
 
 @dataclass(frozen=True)
 class RemotePlot:
-    """A file of a run that is named like an image. The fields are those of ``ModelPlot``."""
+    """A file of a run that is named like an image. All fields but ``file`` are those of ``ModelPlot``.
+
+    Attributes:
+        path: Identifies the plot across runs. For a series of images, it is the key's name.
+        file: The path to download.
+    """
 
     experiment_id: str
     run_id: str
@@ -165,6 +170,7 @@ class RemotePlot:
     size: int | None
     dataset: str
     evaluated_at: datetime | None
+    file: str
 
 
 @dataclass

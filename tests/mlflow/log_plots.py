@@ -6,6 +6,7 @@ Usage: log_plots.py PREFIX
 import sys
 
 import mlflow
+from PIL import Image
 from sklearn import metrics
 from sklearn.datasets import load_breast_cancer, load_diabetes
 from sklearn.linear_model import Ridge
@@ -67,6 +68,14 @@ def log_by_registered_name():
         register(fit(9), "successor")
 
 
+def log_series():
+    with mlflow.start_run():
+        register(fit(1), "series")
+        for step in range(50):
+            mlflow.log_image(Image.new("RGB", (step + 1, 8)), key="confusion_matrix", step=step)
+        mlflow.log_image(Image.new("RGB", (99, 8)), key="validation/roc_curve")
+
+
 def log_automatically():
     mlflow.sklearn.autolog(serialization_format="pickle")
     for depth in (2, 8):
@@ -87,4 +96,5 @@ if __name__ == "__main__":
     mlflow.set_experiment(PREFIX)
     log_evaluations()
     log_by_registered_name()
+    log_series()
     log_automatically()

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from deployments.runner.model_plots import import_due_plots
-from models_registry.models import ModelVersion
+from models_registry.models import ModelPlot, ModelVersion
 from releases.model_review.comparison.comparison import compare_versions
 from releases.model_review.comparison.summary import load_model_summaries
 from releases.model_review.comparison.version_data import load_version_data
@@ -56,3 +56,6 @@ def test_each_model_has_its_own_plots_and_leads_with_held_out_scores(db, real_ml
         assert not any("train" in row.name or "time" in row.name for row in panel.headline)
     assert summarize("autolog").panel.headline[0].change_label == "worse"
     assert summarize("search").data.record.metric_remarks == []
+    series = ModelPlot.objects.filter(version__model__name="plots-series")
+    widths = {"confusion_matrix.png": 50, "validation/roc_curve.png": 99}
+    assert dict(series.values_list("path", "width")) == widths

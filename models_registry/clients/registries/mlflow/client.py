@@ -240,7 +240,7 @@ class MlflowRegistry:
 
     def read_plot(self, plot: RemotePlot) -> Iterator[bytes]:
         yield from self.transport.stream(
-            "/get-artifact", {"run_id": plot.run_id, "path": plot.path}
+            "/get-artifact", {"run_id": plot.run_id, "path": plot.file}
         )
 
     def run(self, run_id: str) -> RemoteRun | None:

@@ -15,6 +15,7 @@ from models_registry.clients.base import (
     PlotListing,
     RegistryRejected,
     RegistryServerError,
+    RemoteFile,
     RemotePlot,
     RemoteRun,
 )
@@ -37,6 +38,11 @@ _IMAGE_NAME: Final = re.compile(r".{1,500}\.(png|jpe?g|gif|webp|bmp|tiff?|svg)",
 _EVALUATION_PLOT: Final = re.compile(
     r"(?P<prefix>[^/]*?)(confusion_matrix|(roc|precision_recall|lift|calibration)_curve_plot|shap_\w+_plot)\.png"
 )
+_SERIES_IMAGE: Final = re.compile(
+    r"images/(?P<key>[^/]+)[+%]step[+%](?P<step>-?\d{1,19})[+%]timestamp[+%](?P<time>\d{1,19})"
+    r"[+%][\w-]+(?P<thumbnail>[+%]compressed)?\.\w+"
+)
+"""The files of ``log_image`` with a key (mlflow/tracking/client.py). Older clients separate with %."""
 
 
 class EvaluationServer(TrackingServer, Protocol):
@@ -67,7 +73,7 @@ def list_plots(
         ):
             is_only_evaluated = model and _read_tag(run, "mlflow.datasets", "model") == {model.id}
             own = [
-                row for row in plots if is_only_evaluated and _find_evaluation(row.path, values[pk])
+                row for row in plots if is_only_evaluated and _find_evaluation(row.file, values[pk])
             ]
             if own != plots:
                 listing.remarks.append(
@@ -109,13 +115,34 @@ def _list_images(
             f"Only {MAX_RUN_FOLDERS} folders of run {run.run_id[:8]} were searched for plots."
         )
     at = parse_epoch_millis(values[0]["at"]) if values else run.began_at
+    images = _name_images([file for file in files if _IMAGE_NAME.fullmatch(file.path)])
     return [
         RemotePlot(
-            run.experiment_id, run.run_id, file.path, file.size, _get_dataset(file.path, values), at
+            run.experiment_id,
+            run.run_id,
+            name,
+            file.size,
+            _get_dataset(file.path, values),
+            at,
+            file.path,
         )
-        for file in files
-        if _IMAGE_NAME.fullmatch(file.path)
+        for name, file in images.items()
     ]
+
+
+def _name_images(files: Sequence[RemoteFile]) -> dict[str, RemoteFile]:
+    """Name files by their path, and the last step of each series by its key. Thumbnails are left out."""
+    matches = {file: _SERIES_IMAGE.fullmatch(file.path) for file in files}
+    plain = {file.path: file for file, match in matches.items() if match is None}
+    series = sorted(
+        (int(match["step"]), int(match["time"]), file.path, match["key"], file)
+        for file, match in matches.items()
+        if match and not match["thumbnail"]
+    )
+    last = {f"{re.sub('[~#]', '/', key)}.png": file for *_, key, file in series}
+    return plain | {
+        f"images/{name}" if name in plain else name: file for name, file in last.items()
+    }
 
 
 def _is_shared(
