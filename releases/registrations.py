@@ -74,7 +74,7 @@ def _load_status_section() -> SectionProvider:
 
 @VERSION_SECTIONS["prompt"].register
 def _load_prompt_section() -> SectionProvider:
-    from releases.contents.definitions import get_prompt_section
+    from releases.model_review.prompt_section import get_prompt_section
 
     return get_prompt_section
 

@@ -14,6 +14,7 @@ from common.cache_lock import try_lock
 from deployments.actions.record_model_metrics import mark_metrics_due, record_model_metrics
 from deployments.findings.model_metrics import find_current_deployments
 from deployments.runner.model_checks import find_deployed_versions
+from deployments.runner.prompt_evaluations import import_prompt_evaluations
 from models_registry.clients.base import RegistryError, VersionLocation
 from models_registry.clients.connection import connect
 from models_registry.models import ModelVersion, Registry
@@ -32,8 +33,11 @@ _LOCK_SECONDS: Final = 60
 
 
 def enqueue_metric_refreshes() -> None:
-    """Queue the versions in open requests, their champions, new versions and unread deployed ones."""
-    now, versions = timezone.now(), ModelVersion.objects.refreshable()
+    """Queue the versions in open requests, their champions, new versions and unread deployed ones.
+
+    A read of any version of a prompt covers all of them, so the last one is always queued.
+    """
+    now, versions = timezone.now(), ModelVersion.objects.with_scores()
     projects = Registry.objects.read().values("project")
     environments = list(Environment.objects.in_use().filter(project__in=projects))
     deployed = list(find_deployed_versions(environments))
@@ -42,11 +46,14 @@ def enqueue_metric_refreshes() -> None:
     recent = versions.filter(registered_at__gt=now - NEW_VERSION_AGE).order_by("-registered_at")
     newest = list(recent.values_list("pk", flat=True)[:NEWEST_VERSIONS])
     of_model = requests.filter(release__artifact_versions__artifact=OuterRef("model__artifact"))
+    prompts = ModelVersion.objects.prompts().filter(model__registry__project__in=projects)
+    last_prompts = prompts.order_by("model_id", "-number")
     is_unread = Q(metrics_read_at=None) | Q(plots_checked_at=None, plots_due_at=None)
     is_watched = (
         Q(artifact_version__in=requested)
         | Q(is_unread | Exists(of_model), artifact_version__in=deployed)
         | Q(pk__in=newest)
+        | Q(pk__in=last_prompts.distinct("model_id").values("pk"))
     )
     is_stale = (
         Q(metrics_checked_at=None)
@@ -61,7 +68,9 @@ def enqueue_metric_refreshes() -> None:
 
 def refresh_due_metrics(registry_id: int) -> None:
     """Read the marked versions for a short time, latest request first. The cache lock is advisory."""
-    rows = ModelVersion.objects.refreshable().select_related("model__registry__project")
+    rows = ModelVersion.objects.with_scores().select_related(
+        "model__artifact", "model__registry__project"
+    )
     due = rows.filter(model__registry=registry_id, metrics_due_at__isnull=False)
     ends_at = time.monotonic() + _BATCH_SECONDS
     with try_lock(f"deployments.reading_metrics.{registry_id}", _LOCK_SECONDS) as is_locked:
@@ -78,16 +87,19 @@ def refresh_before_deployment(number: int, versions: Sequence[ModelVersion]) -> 
     if not versions:
         return
     queued_at = ChangeRequest.objects.filter(pk=number).values("state_since")
-    rows = ModelVersion.objects.refreshable().filter(
+    rows = ModelVersion.objects.with_scores().filter(
         Q(metrics_checked_at=None) | Q(metrics_checked_at__lt=Subquery(queued_at)),
         pk__in=[row.pk for row in versions],
         check_error="",
     )
-    for version in rows.select_related("model__registry__project"):
+    for version in rows.select_related("model__artifact", "model__registry__project"):
         _refresh(version)
 
 
 def _refresh(version: ModelVersion) -> None:
+    if version.model.is_prompt:
+        import_prompt_evaluations(version.model)
+        return
     if version.metrics_read_at is None:
         # Whether it would have passed also depends on the champion that it was compared with.
         champions = [

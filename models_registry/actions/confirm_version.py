@@ -82,6 +82,7 @@ def finish_version_check(
     is_outage = problem == VersionProblem.UNREADABLE_FILES
     if keeps_difference := is_outage and row.integrity == IntegrityOutcome.DIFFERENT:
         mismatch = before  # an outage does not undo a known difference
+    is_edit = prompt is not None or row.has_problem(VersionProblem.PROMPT_EDITED)
     files = files or FileComparison()
     if files.is_different or not mismatch:
         update_file_findings(row, mismatch, deployed_to)
@@ -102,6 +103,7 @@ def finish_version_check(
         check_due_at=now + min(CHECK_INTERVAL + delay, MAX_CHECK_INTERVAL),
         file_fingerprints=dict(files.fingerprints),
         run_deleted_at=row.run_deleted_at,
+        evaluations_since=now if is_edit else row.evaluations_since,
     )
     if mismatch == before:
         return

@@ -14,7 +14,7 @@ from django.contrib.postgres.indexes import GinIndex
 from django.db import models
 from django.utils import timezone
 
-from catalog.models import ArtifactVersion, Project
+from catalog.models import ArtifactKind, ArtifactVersion, Project
 from models_registry.models.problems import (
     MessageField,
     VersionProblem,
@@ -74,6 +74,20 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
             model__registry__kind=DEFAULT_KIND,
             model__registry__is_active=True,
         )
+
+    def prompts(self) -> "ModelVersionQuerySet":
+        """Return the prompt versions whose evaluations can be read."""
+        return self.filter(
+            model__artifact__kind=ArtifactKind.PROMPT,
+            artifact_version__isnull=False,
+            gone_at=None,
+            model__registry__kind=DEFAULT_KIND,
+            model__registry__is_active=True,
+        )
+
+    def with_scores(self) -> "ModelVersionQuerySet":
+        """Return the models whose metrics, and the prompts whose evaluations, can be read."""
+        return self.refreshable() | self.prompts()
 
     def due_for_recheck(self) -> "ModelVersionQuerySet":
         """Return the mismatched versions that are due for another check."""
@@ -149,6 +163,8 @@ class ModelVersion(models.Model):
     """When a read was requested. Null if none is waiting."""
     metrics_checked_at = models.DateTimeField(null=True, blank=True)
     """When the last read started, whether or not it succeeded."""
+    evaluations_since = models.DateTimeField(null=True, blank=True)
+    """For a prompt: earlier runs do not count. Its last edit, or the upgrade if it was released before."""
     metric_remarks = ArrayField(models.TextField(), default=list, db_default=[], blank=True)
     """Warnings from the last read, such as values that belong to another model."""
     metrics_error = models.TextField(blank=True, default="", db_default="")

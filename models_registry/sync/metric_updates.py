@@ -30,7 +30,7 @@ SOURCE_GONE: Final = (
 
 def schedule_metric_refresh(versions: ModelVersionQuerySet) -> None:
     """Mark the versions and enqueue the job. Skips locked rows, which the sweep picks up if they matter."""
-    rows = versions.refreshable().select_for_update(of=("self",), no_key=True, skip_locked=True)
+    rows = versions.with_scores().select_for_update(of=("self",), no_key=True, skip_locked=True)
     registries = dict(rows.values_list("pk", "model__registry"))
     ModelVersion.objects.filter(pk__in=registries).update(metrics_due_at=timezone.now())
     for registry_id in set(registries.values()):

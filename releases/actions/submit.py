@@ -236,11 +236,11 @@ def _resolve_release(
 
 
 def _refresh_model_metrics(steps: Sequence[VersionChange]) -> None:
-    """Queue a read of the requested models and their champions."""
+    """Queue a read of the requested models and prompts, and of their champions."""
     versions = [
         version.pk
         for step in steps
-        if step.to.artifact.kind == ArtifactKind.MODEL
+        if step.to.artifact.kind in {ArtifactKind.MODEL, ArtifactKind.PROMPT}
         for version in (step.to, *(deployed.version for deployed in step.present))
     ]
     if versions:

@@ -8,9 +8,7 @@ from django.utils import timezone
 
 from catalog.artifacts.definition_diff import DiffSection, compare_definitions, format_definition
 from catalog.artifacts.definitions import DEFINED_KINDS
-from catalog.models import ArtifactKind, ArtifactVersion, Definition, User
-from models_registry.display.sections import ModelVersionSection
-from models_registry.models import ModelVersion
+from catalog.models import ArtifactKind, ArtifactVersion, Definition
 from releases.contents.hosted_models import get_end_of_life
 
 END_OF_LIFE_WARNING: Final = timedelta(days=90)
@@ -42,14 +40,6 @@ def display_definition(version: ArtifactVersion | None) -> DefinitionDisplay | N
         return None
     definition = Definition.objects.get(pk=version.pk)
     return DefinitionDisplay(version, format_definition(definition.document), _ends_on(definition))
-
-
-def get_prompt_section(version: ModelVersion, _caller: User) -> ModelVersionSection | None:
-    """Return the imported text, for the page of a prompt version from MLflow."""
-    if not version.model.is_prompt:
-        return None
-    context = {"definition": display_definition(version.artifact_version)}
-    return ModelVersionSection("releases/prompt_section.html", context)
 
 
 def display_definition_changes(

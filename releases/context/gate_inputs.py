@@ -1,11 +1,12 @@
 """The loaded inputs of a policy's gates."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
+from catalog.models import ArtifactVersion
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.evidence.current_reports import CurrentReports
 from releases.evidence.related_reports import RelatedReports
@@ -28,6 +29,22 @@ TIME_BEFORE_ANY_EXPIRY: Final = datetime(1970, 1, 1, tzinfo=UTC)
 """Evaluating a gate at this time disables ``valid_until`` and ``max_age_hours``."""
 
 
+class PromptInputs(NamedTuple):
+    """What decides whether a registry's evaluations of prompts count for a request.
+
+    Attributes:
+        changed: the versions that need to have been evaluated. Empty for a rollback.
+        imported: the IDs of the versions that are prompts from a registry.
+        is_unread: whether their evaluations have not been read since the submission.
+        has_error: whether the last read failed.
+    """
+
+    changed: Sequence[ArtifactVersion] = ()
+    imported: AbstractSet[int] = frozenset()
+    is_unread: bool = False
+    has_error: bool = False
+
+
 @dataclass(frozen=True)
 class GateInputs:
     """The inputs shared by all gates in one evaluation."""
@@ -47,6 +64,7 @@ class GateInputs:
     pending_confirmations: frozenset[int] = frozenset()
     ignored_vulnerabilities: Mapping[int, Vulnerabilities] = field(default_factory=dict)
     """By artifact ID."""
+    prompts: PromptInputs = field(default_factory=PromptInputs)
 
     def get_uploaders(self, reports: Iterable[Evidence]) -> set[int]:
         return {user for report in reports for user in self.uploaders.get(report.pk, ())}

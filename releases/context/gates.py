@@ -15,6 +15,7 @@ from releases.context.fact import FactGroup, fact
 from releases.context.gate_inputs import (
     SCAN_KIND,
     GateInputs,
+    PromptInputs,
     build_gate_item,
     reads_card,
     reads_validation,
@@ -22,7 +23,9 @@ from releases.context.gate_inputs import (
 from releases.context.loaders.code_reviewers import ReviewerMatcher
 from releases.context.loaders.code_reviews import CodeReviews, load_code_reviews
 from releases.context.loaders.prior_runs import PriorRun, load_prior_runs
+from releases.context.loaders.prompt_inputs import load_prompt_inputs
 from releases.evidence.current_reports import CurrentReports, load_current_reports
+from releases.evidence.prompt_evaluations import EVALUATION_KIND
 from releases.evidence.related_reports import load_related_reports
 from releases.gates import GateContext
 from releases.gates.gate import Gate, GateItem
@@ -120,6 +123,7 @@ class GateFacts(FactGroup):
             diff=change.target.gate_diff,
             validations=change.models.validations if has_validations else {},
             related=related,
+            prompts=load_prompt_inputs(change) if EVALUATION_KIND in kinds else PromptInputs(),
             pending_confirmations=change.people.get_pending_confirmations(
                 pk for row in sources for pk in row.confirmation_ids
             ),

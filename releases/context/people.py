@@ -29,6 +29,7 @@ from releases.context.loaders.author_gaps import find_author_gaps
 from releases.context.loaders.history_gaps import find_history_gaps
 from releases.context.loaders.matched_authors import Work, list_work, select_matching
 from releases.context.loaders.provider_authors import ProviderAuthors, load_provider_authors
+from releases.evidence.prompt_evaluations import get_evaluator_ids
 from releases.models import Evidence
 from releases.policy.document import ApprovalRule
 from releases.policy.document.conditions import RuleCondition
@@ -85,7 +86,8 @@ class PeopleFacts(FactGroup):
         issuers = self.get_issuers(pk for report in reports for pk in report.confirmation_ids)
         uploaders = {
             report.pk: (people & {report.added_by_id}).union(
-                issuers[pk] for pk in report.confirmation_ids if pk in issuers
+                (issuers[pk] for pk in report.confirmation_ids if pk in issuers),
+                get_evaluator_ids(report),
             )
             for report in reports
         }

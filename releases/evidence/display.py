@@ -14,6 +14,7 @@ from django.utils.dateparse import parse_datetime
 from catalog.models import ArtifactVersion
 from releases.evidence.current_reports import get_effective_results, get_report_label
 from releases.evidence.earlier_builds import is_adverse, load_release_reports, load_version_reports
+from releases.evidence.prompt_evaluations import is_imported_evaluation
 from releases.models import Evidence, Release
 from report_formats.discovery import get_evidence_kind
 from report_formats.kind import Row
@@ -45,6 +46,7 @@ class ReportDisplay:
     received_at: datetime
     received_from: str
     is_manual: bool
+    is_from_registry: bool
     is_unconfirmed: bool
     is_monitoring: bool
     parser: str
@@ -78,6 +80,7 @@ def build_report_display(evidence: Evidence) -> ReportDisplay:
         received_at=evidence.added_at,
         received_from=evidence.added_by.display_name,
         is_manual=evidence.is_manual,
+        is_from_registry=is_imported_evaluation(evidence),
         is_unconfirmed=not evidence.is_confirmed,
         is_monitoring=bool(evidence.is_monitoring),
         parser=f"{evidence.kind} parser {evidence.parser_version}",

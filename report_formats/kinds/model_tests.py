@@ -113,6 +113,9 @@ class ModelTests(Kind):
         "errors": "number of checks that could not run",
         "values": "measured values by check name",
         "failures": "the first 50 failures",
+        "scores": "for an evaluation from MLflow, its values as text",
+        "criteria": "for an evaluation from MLflow, its quality criteria",
+        "dataset": "for an evaluation from MLflow, the dataset's name",
     }
     problem_nouns = {
         "failed": ("failed model test", "failed model tests"),
@@ -120,8 +123,8 @@ class ModelTests(Kind):
     }
     next_step = "Fix the model"
     presets = (Preset("model-tests", "All model tests passed", "evidence.failed == 0"),)
-    first_facts = _COUNT_FACTS
-    facts_for_rules = ("values",)
+    first_facts = ("scores", "criteria", "dataset", *_COUNT_FACTS)
+    facts_for_rules = ("values", "run")
     lists_failures = True
     adverse_facts = (AdverseFact("warned", "Checks with a warning"),)
 

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from django.db.models import QuerySet
+from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.artifacts.definition_diff import compare_definitions
@@ -40,7 +41,8 @@ def record_prompt_edit(row: ModelVersion, remote: RemoteVersion, *, by: User) ->
     mismatch = describe_prompt_edit(row, remote)
     if mismatch != row.mismatch and (mismatch or row.has_problem(VersionProblem.PROMPT_EDITED)):
         row.set_message("mismatch", mismatch, VersionProblem.PROMPT_EDITED if mismatch else None)
-        row.save(update_fields=["mismatch", "problems"])
+        row.evaluations_since = timezone.now()
+        row.save(update_fields=["mismatch", "problems", "evaluations_since"])
         event = ModelEvent.VERSION_MISSED if mismatch else ModelEvent.VERSION_THERE_AGAIN
         record(
             event, subject=row, by=by, outcome="failure" if mismatch else "success", why=mismatch

@@ -33,6 +33,7 @@ from releases.reasons.reason import Actor
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.gates.manifest_gates import evaluate_on_diff, reads_manifest_diff
 from releases.rules.gates.model_metrics import add_registry_metrics
+from releases.rules.gates.prompt_evaluations import ReleaseEvaluations, exclude_unused_evaluations
 from releases.rules.gates.running_vulnerabilities import ignore_vulnerabilities
 from releases.states import GateVerdict
 
@@ -44,9 +45,15 @@ def evaluate_on_items(
         (item, item_data) for item, item_data in items if gate.applies_to.includes(item_data)
     ]
     if applicable and gate.per_release:
-        by_source = {item.source_id: item for item, _ in reversed(applicable)}
-        return [_evaluate_on_release(gate, item, gate_inputs) for item in by_source.values()]
+        by_source = dict.fromkeys(item.source_id for item, _ in reversed(applicable))
+        return [
+            _evaluate_on_release(
+                gate, [item for item, _ in applicable if item.source_id == source], gate_inputs
+            )
+            for source in by_source
+        ]
     if applicable:
+        gate_inputs = exclude_unused_evaluations(gate, gate_inputs)
         return [
             _with_uploaders(
                 _with_display_name(
@@ -62,12 +69,15 @@ def evaluate_on_items(
 
 
 def _evaluate_on_release(
-    gate: PolicyGate, any_item: ReleaseItem, gate_inputs: GateInputs
+    gate: PolicyGate, items: Sequence[ReleaseItem], gate_inputs: GateInputs
 ) -> GateFinding:
     """Evaluate the gate on the release's own reports, which are among those of each item.
 
+    It also reads the evaluations that Gatehouse imported for the release's prompts.
+
     A composed release has one result for each source release, attached to an item from it.
     """
+    any_item = items[0]
     if any_item.source:
         context = replace(gate_inputs.context, release_version=any_item.source.version)
         gate_inputs = replace(gate_inputs, context=context)
@@ -76,12 +86,18 @@ def _evaluate_on_release(
         key: replace(reports, rows=[row for row in reports.rows if row.release_id])
         for key, reports in gate_inputs.reports.items()
     }
+    own_key = (any_item.artifact_version_id, gate.evidence or "")
+    uploaded = own_reports[own_key]
+    versions = [item.artifact_version for item in items]
+    evaluations = ReleaseEvaluations(gate, versions, gate_inputs, has_upload=bool(uploaded.rows))
+    own_reports[own_key] = replace(uploaded, rows=[*uploaded.rows, *evaluations.rows])
     related = {
         key: [reports for reports in groups if reports.rows[0].release_id]
         for key, groups in gate_inputs.related.items()
     }
     release_inputs = replace(gate_inputs, reports=own_reports, related=related)
     finding = _evaluate_with_related_reports(gate, any_item, release, release_inputs)
+    finding = evaluations.explain(finding)
     return _with_uploaders(
         finding._replace(item=any_item if any_item.source else None), gate, release, gate_inputs
     )

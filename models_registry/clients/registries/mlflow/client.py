@@ -24,8 +24,13 @@ from models_registry.clients.base import (
     RemoteVersion,
     VersionLocation,
 )
+from models_registry.clients.evaluations import PromptEvaluation, ScoredRows
 from models_registry.clients.metrics import Metric
 from models_registry.clients.registries.mlflow.attribution import LoggedModel, parse_logged_model
+from models_registry.clients.registries.mlflow.evaluations import (
+    read_scored_rows,
+    search_evaluations,
+)
 from models_registry.clients.registries.mlflow.files import (
     is_hosted_by_mlflow,
     list_version_files,
@@ -237,6 +242,12 @@ class MlflowRegistry:
         }
         page = self._build_page_fetcher("runs/search", params, post=True)("")
         return list(map(parse_run, get_object_list(page.document, "runs")))
+
+    def prompt_evaluations(self, name: str) -> list[PromptEvaluation]:
+        return search_evaluations(self.transport, name, self._list_experiment_ids())
+
+    def scored_rows(self, run: RemoteRun) -> ScoredRows:
+        return read_scored_rows(self.transport, run)
 
     def read_plot(self, plot: RemotePlot) -> Iterator[bytes]:
         yield from self.transport.stream(
