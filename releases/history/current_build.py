@@ -44,24 +44,26 @@ class LabelBuilds:
         """
         if len(self._all) <= 1 or not self._usable:
             return self.newest
-        requests = ChangeRequest.objects.filter(project=self._project).select_related("release")
+        requests = ChangeRequest.objects.filter(project=self._project).select_related(
+            "release__base"
+        )
         if environment:
             requests = requests.filter(environment__name__now_or_formerly=environment)
-        own = list(requests.filter(release__in=self._all).order_by("-number"))
+        own = list(requests.filter(_is_for(self._all)).order_by("-number"))
         for row in own:
             if row.kind == ChangeKind.ROLLBACK and row.state in ACTIVE_STATES:
-                return row.release
+                return _get_build(row)
         if is_rollback and (
             ran := [row for row in own if row.state == ChangeRequestState.DEPLOYED]
         ):
             state = find_last_success(ran[0].environment_id)
             live = requests.get(states=state) if state else ran[0]
-            earlier = (row for row in ran if row.release != live.release)
+            earlier = (row for row in ran if _get_build(row) != _get_build(live))
             is_repeat = live == ran[0] and live.kind == ChangeKind.ROLLBACK
-            return (live if is_repeat else next(earlier, ran[0])).release
+            return _get_build(live if is_repeat else next(earlier, ran[0]))
         accepted = self.find_acceptance()
-        ready = [row.release for row in own if row.state in (*APPROVED_STATES, *STARTED_STATES)]
-        choices = {accepted.request.release if accepted else self.newest, *ready}
+        ready = [_get_build(row) for row in own if row.state in (*APPROVED_STATES, *STARTED_STATES)]
+        choices = {_get_build(accepted.request) if accepted else self.newest, *ready}
         return next(row for row in reversed(self._usable) if row in choices)
 
     def find_acceptance(self, commit: str = "") -> Acceptance | None:
@@ -88,14 +90,23 @@ class LabelBuilds:
         is_valid = Q(approvals__decision=ApprovalDecision.APPROVED, approvals__voided_at=None)
         requests = ChangeRequest.objects.filter(
             Q(state__in=ACTIVE_STATES) | Q(deployed_at__isnull=False),
-            release__in=builds,
+            _is_for(builds),
             environment__in=list_production_environments(self._project.pk),
         ).annotate(last_approval=Max("approvals__given_at", filter=is_valid))
         return [
             Acceptance(at, row)
-            for row in requests.select_related("release", "environment")
+            for row in requests.select_related("release__base", "environment")
             if (at := _get_acceptance_time(row))
         ]
+
+
+def _is_for(builds: Sequence[Release], path: str = "") -> Q:
+    """Match the requests for these builds, also with a chart that Gatehouse added."""
+    return Q(**{f"{path}release__in": builds}) | Q(**{f"{path}release__base__in": builds})
+
+
+def _get_build(request: ChangeRequest) -> Release:
+    return request.release.base or request.release
 
 
 def _load_waivers(builds: Sequence[Release]) -> list[Acceptance]:
@@ -103,7 +114,7 @@ def _load_waivers(builds: Sequence[Release]) -> list[Acceptance]:
     waivers = Waiver.objects.active().filter(
         Q(change_request__state__in=[*ACTIVE_STATES, ChangeRequestState.DEPLOYED])
         | Q(artifact_version__isnull=False),
-        change_request__release__in=builds,
+        _is_for(builds, "change_request__"),
     )
     rejections = ChangeRequest.objects.filter(
         release=OuterRef("change_request__release"),
@@ -111,7 +122,7 @@ def _load_waivers(builds: Sequence[Release]) -> list[Acceptance]:
         state_since__gt=OuterRef("waived_at"),
     )
     rows = waivers.filter(~Exists(rejections)).select_related(
-        "change_request__release", "change_request__environment"
+        "change_request__release__base", "change_request__environment"
     )
     return [Acceptance(row.waived_at, row.change_request, is_waiver=True) for row in rows]
 

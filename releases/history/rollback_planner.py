@@ -39,7 +39,7 @@ def plan_rollback(
         required = current.sources.keys() & redeploy
         return build_plan(history, current, required, keep_values=True) if required else None
     if isinstance(to, Release):
-        return _plan_release(history, current, to)
+        return _plan_release(history, current, to) or _plan_completed_release(history, current, to)
     if to is not None:
         return _plan_state(history, _find_good_equivalent(history, to))
     plans = _iter_isolated_plans(history, only) if only else _iter_default_plans(history)
@@ -186,6 +186,17 @@ def _find_good_equivalent(history: DeploymentHistory, state: State) -> State:
         if other.is_good() and other.identity == identity:
             return other
     return state
+
+
+def _plan_completed_release(
+    history: DeploymentHistory, current: State, base: Release
+) -> RollbackPlan | None:
+    """Restore a release that ran only with an added chart, as it last did."""
+    changes = (state.after for state in reversed(history.states.values()))
+    last = next((change for change in changes if change.base_id == base.pk), None)
+    return (
+        _plan_release(history, current, Release.objects.get(pk=last.release_id)) if last else None
+    )
 
 
 def _plan_release(

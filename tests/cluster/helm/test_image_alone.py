@@ -5,6 +5,7 @@ import pytest
 from catalog.errors import AlreadyExists
 from deployments.actions.import_live_state import import_live_state
 from deployments.targets.connection_test import run_pending_test
+from releases.history.current_build import LabelBuilds
 from releases.tasks import reevaluate_project
 from tests import factories
 from tests.cluster.helm.scenario import FILES, ONE_APPROVAL
@@ -49,8 +50,21 @@ def test_each_environment_keeps_its_own_chart(shop, real_cluster, kubectl, read)
     with pytest.raises(AlreadyExists, match=f"{promoted.label} already deployed"):
         scenario.submit(release=release, **production)
 
+    builds = LabelBuilds(scenario.project, release.version, factories.person("priya"))
+    assert builds.find_acceptance().request == promoted
+
     deploy(shop.approve(rollback(scenario)))
     assert old_image.digest in str(read("deployment", "api")["spec"])
+
+
+def test_rollback_by_the_original_release(shop, read):
+    scenario = shop.scenario
+    deploy(scenario.request(release=shop.release))
+    good, bad = scenario.version(), scenario.version()
+    release = deploy(scenario.request(good)).release.base
+    deploy(scenario.request(bad))
+    deploy(shop.approve(scenario.submit(release=release, kind="rollback")))
+    assert good.digest in str(read("deployment", "api")["spec"])
 
 
 def test_request_waits_for_the_open_import(shop, real_cluster, kubectl, read):
