@@ -126,6 +126,10 @@ class ReleaseEvent(EventName):
         "releases.model_subscription_changed",
         "{actor} turned automatic requests for {object} {setting}.",
     )
+    MODEL_PAUSE_CHANGED = (
+        "releases.model_pause_changed",
+        "{actor} set automatic requests for {object} to {rule}.",
+    )
     MODEL_REQUEST_SKIPPED = (
         "releases.model_request_skipped",
         "{object} was not requested automatically. {why}",

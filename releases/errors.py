@@ -52,6 +52,18 @@ class StaleStatement(Conflict):
     code = "stale_statement"
 
 
+class AlreadyRequested(InvalidState):
+    """An automatic request is not needed, because its content is deployed or was requested."""
+
+
+class IncompatibleModel(InvalidState):
+    """An automatic request would deploy a model that the deployed code cannot call."""
+
+    def __init__(self, message: str, version_id: int) -> None:
+        super().__init__(message)
+        self.version_id = version_id
+
+
 class Quarantined(Conflict):
     """The release contains quarantined content."""
 

@@ -22,6 +22,7 @@ from releases.actions.classify_reports import classify_reports
 from releases.actions.model_subscriptions import request_next_version
 from releases.actions.prepare_cards import prepare_model_cards
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
+from releases.actions.renew_automatic_request import renew_automatic_request
 from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
 from releases.evaluation.result import MAX_EVALUATION_INTERVAL
 from releases.evidence.index_backfill import backfill_index
@@ -29,7 +30,7 @@ from releases.model_review import status_tags
 from releases.models import AutoPromotion, ChangeRequest, Evidence, ModelCard, ModelSubscription
 from releases.models.evidence import UNCLASSIFIED
 from releases.states import APPROVED_STATES, OPEN_STATES
-from releases.workflow.apply_evaluation import PREPARE_CARD_TASK
+from releases.workflow.apply_evaluation import PREPARE_CARD_TASK, RENEW_REQUEST_TASK
 
 log = structlog.get_logger(__name__)
 
@@ -84,6 +85,13 @@ def prepare_card(version_id: int) -> None:
     """Update a card that blocks a request. Each evaluation asks again, so a message may be lost."""
     with use_request_origin(RequestOrigin("worker")):
         prepare_model_cards([version_id])
+
+
+@shared_task(name=RENEW_REQUEST_TASK, soft_time_limit=60)
+def renew_request(number: int) -> None:
+    """Submit an outdated automatic request again. Each evaluation asks again, so a message may be lost."""
+    with use_request_origin(RequestOrigin("worker")):
+        renew_automatic_request(number)
 
 
 @shared_task(name="releases.sweep", soft_time_limit=120)

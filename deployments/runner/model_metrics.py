@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Final
 
 from django.conf import settings
-from django.db.models import Exists, OuterRef, Q, Subquery
+from django.db.models import Exists, F, OuterRef, Q, Subquery
 from django.utils import timezone
 
 from catalog.models import Environment
@@ -18,6 +18,7 @@ from deployments.runner.prompt_evaluations import import_prompt_evaluations
 from models_registry.clients.base import RegistryError, VersionLocation
 from models_registry.clients.connection import connect
 from models_registry.models import ModelVersion, Registry
+from models_registry.models.version import ModelVersionQuerySet
 from models_registry.sync.digests import read_mlmodel
 from models_registry.sync.metric_updates import NEWEST_VERSIONS
 from models_registry.sync.queue import enqueue_metric_refresh
@@ -28,6 +29,8 @@ from releases.states import OPEN_STATES
 
 NEW_VERSION_AGE: Final = timedelta(minutes=15)
 """A version is polled for this long after its registration, because evaluation often follows it."""
+SWEEP_AGE: Final = timedelta(days=1)
+_MAX_SWEEP_VERSIONS: Final = 100
 _BATCH_SECONDS: Final = 20
 _LOCK_SECONDS: Final = 60
 
@@ -52,8 +55,8 @@ def enqueue_metric_refreshes() -> None:
     is_watched = (
         Q(artifact_version__in=requested)
         | Q(is_unread | Exists(of_model), artifact_version__in=deployed)
-        | Q(pk__in=newest)
         | Q(pk__in=last_prompts.distinct("model_id").values("pk"))
+        | Q(pk__in=[*newest, *_find_open_sweeps(versions)])
     )
     is_stale = (
         Q(metrics_checked_at=None)
@@ -64,6 +67,16 @@ def enqueue_metric_refreshes() -> None:
     for registry_id in set(waiting.values_list("model__registry", flat=True)):
         enqueue_metric_refresh(registry_id)
     mark_metrics_due(versions.filter(is_watched, is_stale, metrics_due_at=None))
+
+
+def _find_open_sweeps(versions: ModelVersionQuerySet) -> list[int]:
+    """A later score can change which version of a sweep is requested."""
+    members = versions.filter(
+        model__subscription__reconsider_at__isnull=False,
+        candidate__sweep=F("model__subscription__first_number"),
+        candidate__created_at__gt=timezone.now() - SWEEP_AGE,
+    )
+    return list(members.order_by("-pk").values_list("pk", flat=True)[:_MAX_SWEEP_VERSIONS])
 
 
 def refresh_due_metrics(registry_id: int) -> None:

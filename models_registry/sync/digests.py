@@ -233,16 +233,21 @@ def _load_yaml(source: str) -> Any:
     return yaml.load(source, Loader=_Loader)  # noqa: S506 -- a safe loader
 
 
-def _parse_columns(schema: object) -> list[dict[str, str]]:
+def _parse_columns(schema: object) -> list[dict[str, Any]]:
     if isinstance(schema, str):
         try:
             schema = _load_yaml(schema)  # JSON inside of YAML
         except _YAML_ERRORS:
             return []
     rows = [row for row in schema if isinstance(row, dict)] if isinstance(schema, list) else []
-    return [
-        {"name": _to_text(row.get("name")), "type": _get_column_type(row)} for row in rows[:1000]
-    ]
+    return [_parse_column(row) for row in rows[:1000]]
+
+
+def _parse_column(row: Mapping[str, Any]) -> dict[str, Any]:
+    column: dict[str, Any] = {"name": _to_text(row.get("name")), "type": _get_column_type(row)}
+    if row.get("required") is False or row.get("optional") is True:  # the latter before MLflow 2.10
+        column["required"] = False
+    return column
 
 
 def _get_column_type(row: Mapping[str, Any]) -> str:

@@ -40,6 +40,7 @@ from portal.change_requests.request_fields import format_request_fields
 from portal.change_requests.risks import build_risk_rows
 from portal.change_requests.statement import format_statement_fields, format_statement_json
 from portal.change_requests.stopping import get_stop_link
+from portal.change_requests.sweeps import list_sweeps
 from portal.change_requests.tabs import OVERVIEW, PageTabs
 from releases.actions.override import get_self_override_error
 from releases.approvals.duties.involvement import admit_authors_if_needed, get_recorded_involvement
@@ -176,6 +177,7 @@ def _build_overview_tab(detail: ChangeRequestDetail) -> dict[str, Any]:
     return {
         "passage": _build_release_summary(detail),
         "models": build_model_summaries(detail),
+        "sweeps": list(list_sweeps(detail)),
         "contents": build_contents(detail),
         "previous_request": detail.data.previous_request,
         "doubts": detail.unknown_states,

@@ -170,10 +170,16 @@ def _build_metric_rows(
             name=name,
             kind=version.artifact.display_name,
             change=_classify_change(before, after, name),
-            old=before.get(name, ""),
-            new=after.get(name, ""),
+            old=_name_dataset(current.facts, name, before.get(name, "")),
+            new=_name_dataset(new.facts, name, after.get(name, "")),
             is_digest=False,
         )
+
+
+def _name_dataset(facts: Mapping[str, Any], name: str, value: str) -> str:
+    dataset = facts.get("dataset")
+    is_score = value and not isinstance(facts.get(name), str)
+    return f"{value} on {dataset}" if is_score and isinstance(dataset, str) else value
 
 
 def _format_facts(facts: Mapping[str, Any]) -> dict[str, str]:

@@ -23,12 +23,12 @@ from releases.changes.list_rows import (
 )
 from releases.reasons.explanation import count_reviews
 from releases.reasons.stored import REASONS_COLUMN
-from releases.states import NOT_APPLICABLE, GateVerdict
+from releases.states import NOT_APPLICABLE, OPEN_STATES, GateVerdict
 
 _DETAILS_SQL: Final = f"""json_build_object(
     'gates', ARRAY(SELECT CASE WHEN g.applicable THEN g.outcome ELSE '{NOT_APPLICABLE}' END
         FROM releases_gateresult g WHERE g.change_request_id = cr.number),
-    'risk', cr.risks -> 0, 'reasons', {REASONS_COLUMN},
+    'risk', cr.risks -> 0, 'reasons', {REASONS_COLUMN}, 'scores', cr.summary -> 'scores',
     'train', (SELECT json_build_array(train.id, train.name) FROM trains_trainmember member
         JOIN trains_releasetrain train ON train.id = member.train_id
         WHERE member.change_request_id = cr.number
@@ -93,6 +93,7 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
         reason=request.reason,
         ask=section.describe(request, note, user),
         risk=select_warning(request),
+        scores=tuple(request.details["scores"] or ()) if request.state in OPEN_STATES else (),
         badges=tuple(_get_badges(section, request)),
         gates=_summarize_gates(request.details["gates"]),
         approvals=f"{given} of {required}" if required and not request.report_only else "",

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from catalog.templatetags.status_styles import StatusStyle
+from releases.model_review.comparison.row_summary import ScoreSummary
 from releases.reasons import Reason
 
 
@@ -17,6 +18,7 @@ class InboxRow:
         reason: Why the item exists, in its author's words.
         ask: What the user must do or is waiting for, unless the section's title says so.
         risk: The worst risk that the request adds.
+        scores: Each changed model's score beside the champion's.
         gates: The most serious gate outcome, labeled with its count.
         approvals: The progress, such as ``1 of 2``.
         approver_groups: The unmet rules that the user can approve for.
@@ -32,6 +34,7 @@ class InboxRow:
     reason: str = ""
     ask: str = ""
     risk: Reason | None = None
+    scores: tuple[ScoreSummary, ...] = ()
     badges: tuple[StatusStyle, ...] = ()
     gates: StatusStyle | None = None
     approvals: str = ""

@@ -19,6 +19,7 @@ from portal.setup.state import SetupState
 from releases.forms.policy_rules.base import DecimalTextField, NamesField
 from releases.forms.policy_rules.gates import DIRECTIONS, FLOOR_HELP, ToleranceField
 from releases.model_review.imported_metrics import list_metric_names
+from releases.models.model_subscription import DEFAULT_PAUSE_SECONDS, MAX_PAUSE_SECONDS
 from releases.policy.editors import can_edit_policy
 
 METRIC_FIELDS = (
@@ -51,12 +52,21 @@ class ModelSetupForm(forms.Form):
             self.fields["references"] = build_references_field(self.references)
         self._add_import_field()
         self.fields["is_automatic"] = forms.BooleanField(
-            label="Request each new version automatically",
+            label="Request new versions automatically",
             required=False,
             initial=self.subscription.is_active if self.subscription else not state.has_deployments,
             help_text="Starts with the newest version, and turns on automatic promotion between the "
             "environments. Gates and approvals still apply. After you save, add the line shown "
             "here to your training script. Without it, two people review each version.",
+        )
+        self.fields["pause_seconds"] = forms.IntegerField(
+            label="Pause before a request, in seconds",
+            required=False,
+            min_value=1,
+            max_value=MAX_PAUSE_SECONDS,
+            initial=self.subscription.pause_seconds if self.subscription else DEFAULT_PAUSE_SECONDS,
+            help_text="After this time without a new version, only the best one is requested. Make it "
+            "longer than one trial of your sweeps. Leave it empty to request every version.",
         )
 
     def _add_policy_fields(self, document: Document) -> None:

@@ -9,15 +9,18 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.db.locking import lock_row
 from catalog.errors import InvalidState
-from catalog.models import Environment, get_system_user
+from catalog.models import Environment, UserKind, get_system_user
 from common.governance import Safeguard, governed
 from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.audit_events import ReleaseEvent
 from releases.changes.auto_promotion import get_following_environment
 from releases.context.change import ChangeContext
+from releases.history.promotions import is_former_choice
 from releases.models import AutoPromotion, ChangeRequest
+from releases.quarantine.lookup import load_release_versions
 from releases.states import ChangeRequestState
 from releases.workflow.default_reason import build_default_reason
+from releases.workflow.skipped_models import skip_if_incompatible
 
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
@@ -54,6 +57,7 @@ def auto_promote(promotion_id: int) -> ChangeRequest | None:
             )
     except InvalidState as error:
         promotion.skip_reason = error.message
+        skip_if_incompatible(error)
     promotion.save(update_fields=["handled_at", "skip_reason"])
     record(
         ReleaseEvent.AUTO_PROMOTION_SKIPPED,
@@ -81,3 +85,7 @@ def _check_promotion(promotion: AutoPromotion, environment: Environment) -> None
         or promotion.source.has_been_rolled_back
     ):
         raise InvalidState(f"It was rolled back in {previous.name}.")
+    if promotion.initiator.kind == UserKind.SYSTEM and not promotion.source.caused_by:
+        release = promotion.source.release
+        if any(map(is_former_choice, load_release_versions(release.base_id or release.pk))):
+            raise InvalidState("A better version of its sweep was requested.")

@@ -52,6 +52,10 @@ from releases.states import (
     ChangeRequestState,
 )
 from releases.workflow.apply_evaluation import apply_evaluation
+from releases.workflow.automatic_requests import (
+    supersede_automatic_requests,
+    supersede_same_automatic_request,
+)
 from releases.workflow.default_reason import build_default_reason
 from releases.workflow.duplicate_requests import (
     check_base_not_deployed,
@@ -67,6 +71,7 @@ from releases.workflow.replaced_requests import (
     supersede_open_promotion,
     supersede_outdated_additions,
 )
+from releases.workflow.skipped_models import close_tasks
 
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
@@ -159,6 +164,7 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     _validate_request(context, policy)
     _set_deploy_commit(context, plan, by=by)
     supersede_blocked_promotion(change_request, by=by)
+    supersede_same_automatic_request(change_request, context.versions, by=by)
     active = load_active_requests(release.pk, locked.pk)
     check_no_duplicate(change_request, active, takes_back)
     predecessors += inherit_ticket_and_start(change_request, active, policy)
@@ -174,27 +180,40 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     if promotion is not None:
         promotion.change_request = change_request
         promotion.save()
-    origin: dict[str, Any] = {"promoted_from": promotion.source_id} if promotion else {}
-    origin |= {"inherits_from": predecessors} if predecessors else {}
-    record(
-        ReleaseEvent.SUBMITTED,
-        subject=change_request,
-        by=by,
-        private={"reason": change_request.reason},
-        after=str(ChangeRequestState.SUBMITTED),
-        kind=change_request.kind,
-        **({"incident": change_request.incident} if change_request.incident else {}),
-        **origin,
-        release=release.version,
-        content_digest=release.content_digest,
-        environment=locked.name,
-    )
-    supersede_earlier_builds(change_request, by=by)
+    _record_submission(change_request, promotion, predecessors)
+    _take_over(context, by=by)
     context.at = timezone.now()
     apply_evaluation(change_request, by=by, why="it was submitted", evaluation=evaluate(context))
     supersede_outdated_additions(change_request, by=by)
     _refresh_model_metrics(context.steps)
     return change_request
+
+
+def _record_submission(
+    request: ChangeRequest, promotion: AutoPromotion | None, predecessors: Sequence[int]
+) -> None:
+    origin: dict[str, Any] = {"promoted_from": promotion.source_id} if promotion else {}
+    origin |= {"inherits_from": predecessors} if predecessors else {}
+    record(
+        ReleaseEvent.SUBMITTED,
+        subject=request,
+        by=request.requested_by,
+        private={"reason": request.reason},
+        after=str(ChangeRequestState.SUBMITTED),
+        kind=request.kind,
+        **({"incident": request.incident} if request.incident else {}),
+        **origin,
+        release=request.release.version,
+        content_digest=request.release.content_digest,
+        environment=request.environment.name,
+    )
+
+
+def _take_over(context: ChangeContext, *, by: User) -> None:
+    """End the requests and tasks that the new request makes obsolete."""
+    supersede_earlier_builds(context.change_request, by=by)
+    supersede_automatic_requests(context.change_request, context.versions, by=by)
+    close_tasks(context.versions, is_automatic=by.kind == UserKind.SYSTEM)
 
 
 def _get_plan(content: Release | RollbackPlan, environment: Environment) -> RollbackPlan | None:

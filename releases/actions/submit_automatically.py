@@ -4,23 +4,27 @@ It is an ordinary request: gates, approvals and the calendar apply. It records t
 credentials that caused it, which count as its requesters.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from catalog.access.issuers import find_issuers
 from catalog.errors import InvalidState
-from catalog.models import Environment, User, UserKind, get_system_user
+from catalog.models import ArtifactKind, Environment, User, UserKind, get_system_user
 from catalog.permissions import Permission, has_permission
 from common.governance import Safeguard, governed
+from models_registry.models import ModelVersion
 from releases.actions.submit import open_change_request
-from releases.errors import Quarantined
+from releases.contents.version_changes import VersionChange
+from releases.errors import AlreadyRequested, IncompatibleModel, Quarantined
 from releases.history.promotions import (
     find_promotion_conflict,
     find_request_with_content,
     load_version_changes,
 )
 from releases.history.rollback_plans import RollbackPlan
+from releases.model_review.compatibility import explain_incompatible
+from releases.model_review.signatures import CODE_KINDS
 from releases.models import ChangeRequest, Release
 from releases.policy.baselines.effective import get_effective_policy
 from releases.quarantine.lookup import check_not_quarantined, load_release_versions
@@ -48,11 +52,17 @@ class RequestCause:
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
 def open_automatic_request(
-    release: Release | RollbackPlan, environment: Environment, cause: RequestCause, **fields: Any
+    release: Release | RollbackPlan,
+    environment: Environment,
+    cause: RequestCause,
+    *,
+    replaces: ChangeRequest | None = None,
+    **fields: Any,
 ) -> ChangeRequest:
     """Open the request in the caller's transaction, which has locked the environment.
 
     Args:
+        replaces: an open request for the same content, which the new one supersedes.
         fields: as for ``open_change_request``.
 
     Raises:
@@ -61,7 +71,10 @@ def open_automatic_request(
     """
     if isinstance(release, Release):
         _check_environment(environment, cause)
-        _check_content(release, environment)
+        changes = _check_content(release, environment, replaces)
+        promotion = fields.get("promotion")
+        if promotion is None or promotion.initiator.kind == UserKind.SYSTEM:
+            _check_models(changes, environment)
     return open_change_request(
         release, environment, caused_by=set(cause.accounts), by=cause.get_actor(), **fields
     )
@@ -83,17 +96,30 @@ def _check_environment(environment: Environment, cause: RequestCause) -> None:
         )
 
 
-def _check_content(release: Release, environment: Environment) -> None:
+def _check_content(
+    release: Release, environment: Environment, replaces: ChangeRequest | None
+) -> list[VersionChange]:
     try:
         check_not_quarantined(release, load_release_versions(release.pk))
     except Quarantined:
         raise InvalidState("It contains quarantined content.") from None
     changes = load_version_changes(release.base or release, environment)
     if not changes:
-        raise InvalidState(f"It is already deployed to {environment.name}.")
+        raise AlreadyRequested(f"It is already deployed to {environment.name}.")
     if conflict := find_promotion_conflict(changes, environment):
         raise InvalidState(conflict.message)
     states = [*ACTIVE_STATES, ChangeRequestState.WITHDRAWN]
-    if other := find_request_with_content(changes, environment, states):
+    if other := find_request_with_content(changes, environment, states, besides=replaces):
         state = other.get_state_display().lower()
-        raise InvalidState(f"{other.label} has the same content ({state}).")
+        raise AlreadyRequested(f"{other.label} has the same content ({state}).")
+    return changes
+
+
+def _check_models(changes: Sequence[VersionChange], environment: Environment) -> None:
+    """Stop a model that no person or pipeline asked for, if it breaks its callers."""
+    kinds = {change.to.artifact.kind for change in changes}
+    if ArtifactKind.MODEL not in kinds or not kinds.isdisjoint(CODE_KINDS):
+        return
+    records = ModelVersion.objects.filter(artifact_version__in=[change.to for change in changes])
+    for pk, message in explain_incompatible(list(records), [environment]).items():
+        raise IncompatibleModel(message, pk)

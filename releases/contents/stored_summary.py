@@ -38,6 +38,7 @@ class StoredSummary:
         vouched_names: the version ID and position of each name from a registry that needs no account.
         lookups: the ranges that a worker has yet to read from the Git provider.
         has_earlier_rules: whether authors count as they did in 0.6.0.
+        scores: a ``ScoreSummary`` of each changed model, for the inbox.
     """
 
     commits: list[str]
@@ -62,6 +63,7 @@ class StoredSummary:
     vouched_names: list[list[int]] = field(default_factory=list)
     lookups: list[Mapping[str, Any]] = field(default_factory=list)
     has_earlier_rules: bool = True
+    scores: list[Mapping[str, Any]] = field(default_factory=list)
 
     @classmethod
     def parse(cls, stored: Mapping[str, Any]) -> Self:

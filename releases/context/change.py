@@ -10,7 +10,7 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.utils import timezone
 
 from catalog.artifacts.identity import SameContent, find_same_content, prefetch_same_content
-from catalog.models import ArtifactVersion, Project, UserKind
+from catalog.models import Artifact, ArtifactKind, ArtifactVersion, Project, UserKind
 from common.db.compiled_query import compiled_query
 from releases.approvals.duties.involvement import get_recorded_involvement
 from releases.blockers.start_check import DeploymentStartCheck, check_deployment_start
@@ -398,7 +398,13 @@ def _load_items(release_id: int) -> QuerySet[ReleaseItem]:
         repositories__isnull=False,
         repositories__ended_at=None,
     )
-    items = items.annotate(is_only_build=~Exists(others), has_repository=Exists(connected))
+    models = Artifact.objects.filter(
+        Q(kind=ArtifactKind.MODEL) | Q(kind=ArtifactKind.PROMPT),
+        project=OuterRef("artifact_version__artifact__project"),
+    )
+    items = items.annotate(
+        is_only_build=~Exists(others), has_repository=Exists(connected), has_models=Exists(models)
+    )
     return items.order_by("id")
 
 

@@ -56,6 +56,7 @@ class DifferenceFacts(FactGroup):
             *map(_describe_item, self.items),
             *map(self._describe_configuration, self.configuration),
         ]
+        parts += self._list_interfaces()
         warnings = (self._change.change_request.delivery or {}).get("warnings")
         if warnings and any(
             part.kind in {CONFIGURATION_KIND, ArtifactKind.CHART} for part in parts
@@ -63,6 +64,15 @@ class DifferenceFacts(FactGroup):
             # Values or a chart can add a workload that loads a model without releasing it.
             parts.append(ChangedPart("a reference to a model", ArtifactKind.MODEL))
         return parts
+
+    def _list_interfaces(self) -> Iterator[ChangedPart]:
+        """An incompatible model concerns the approvers of the code that calls it."""
+        models = self._change.models
+        for row in models.incompatible:
+            artifact = row.version.artifact
+            label = f"how callers must use the model {artifact.display_name}"
+            for caller in models.callers:
+                yield ChangedPart(label, caller.kind, (caller.name,), (artifact.pk,))
 
     def _describe_configuration(self, label: str) -> ChangedPart:
         moved = [step.to.artifact_id for step in self._new_commits] if label == SCRIPTS else []

@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import date, datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from django.db.models import Exists, OuterRef, QuerySet
 
-from catalog.models import ArtifactKind, ArtifactVersion, Definition
+from catalog.models import Artifact, ArtifactKind, ArtifactVersion, Definition
 from common.db.compiled_query import compiled_query, compiled_values
 from models_registry.inventory.models import InventoryModel
 from models_registry.inventory.tiers import MODEL_KINDS, find_retired, find_risk_tiers
@@ -15,6 +15,8 @@ from models_registry.models import ModelVersion
 from releases.contents.hosted_models import get_end_of_life
 from releases.context.fact import FactGroup, fact
 from releases.context.gate_inputs import TIME_BEFORE_ANY_EXPIRY
+from releases.context.loaders.combinations import UntestedCombination, find_untested_combinations
+from releases.context.loaders.production_floor import MissedFloor, find_missed_floors
 from releases.context.loaders.unvouched_models import find_unvouched_models
 from releases.hooks import RETRAINING_CAUSES
 from releases.model_review.comparison.champion import (
@@ -27,8 +29,15 @@ from releases.model_review.comparison.evaluation import ComparisonEvaluator
 from releases.model_review.comparison.pages import is_comparable
 from releases.model_review.comparison.panel import ComparisonPanel, build_comparison_panel
 from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
+from releases.model_review.signatures import CODE_KINDS, SignatureChange, compare_signatures
 from releases.models import ChangeRequest, Evidence
 from releases.validation.status import ValidationStatus, load_validation_statuses
+
+
+class ChangedSignature(NamedTuple):
+    version: ArtifactVersion
+    deployed: ArtifactVersion
+    change: SignatureChange
 
 
 class ModelFacts(FactGroup):
@@ -108,13 +117,56 @@ class ModelFacts(FactGroup):
             data = self._version_data
             serving = self.champions.get((change.environment.pk, version.artifact_id))
             champion = data[serving.version.pk] if serving else None
-            comparisons.append(compare_versions(data[version.pk], champion, serving, change.policy))
+            is_past = change.deployment_id is not None
+            comparisons.append(
+                compare_versions(
+                    data[version.pk], champion, serving, change.policy, is_past=is_past
+                )
+            )
         return comparisons
 
     @fact
     def comparison_panels(self) -> list[ComparisonPanel]:
         name = self._change.environment.name
         return [build_comparison_panel(comparison, name) for comparison in self.comparisons]
+
+    @fact
+    def signature_changes(self) -> list[ChangedSignature]:
+        changes = []
+        for version in filter(is_comparable, self._change.changed):
+            champion = self.champions.get((self._change.environment.pk, version.artifact_id))
+            if champion is None:
+                continue
+            old, new = (self._version_data[row.pk].record for row in (champion.version, version))
+            if (
+                old
+                and new
+                and (change := compare_signatures(old.signature, new.signature)).description
+            ):
+                changes.append(ChangedSignature(version, champion.version, change))
+        return changes
+
+    @fact
+    def incompatible(self) -> list[ChangedSignature]:
+        """The changes that break callers, unless code changes too. A rollback restores a known state."""
+        change = self._change
+        has_code = any(version.artifact.kind in CODE_KINDS for version in change.changed)
+        if not self.versions or has_code or change.restored or change.change_request.imported:
+            return []
+        return [row for row in self.signature_changes if row.change.is_incompatible]
+
+    @fact
+    def callers(self) -> list[Artifact]:
+        """The project's artifacts that may call its models."""
+        return list(self._change.project.artifacts.filter(kind__in=CODE_KINDS).order_by("pk"))
+
+    @fact
+    def untested_combinations(self) -> list[UntestedCombination]:
+        return find_untested_combinations(self._change)
+
+    @fact
+    def missed_floors(self) -> list[MissedFloor]:
+        return find_missed_floors(self._change)
 
     @fact
     def lowered_tiers(self) -> list[InventoryModel]:

@@ -15,6 +15,7 @@ from releases.contents.parties import Origin, Party
 from releases.contents.stored_summary import AuthorSource, StoredSummary
 from releases.context.change import ChangeContext
 from releases.evaluation.result import ChangeRequestEvaluation
+from releases.model_review.comparison.row_summary import summarize_scores
 from releases.rules.failed_reports import FailedReport, find_failed_reports
 from releases.rules.gates.gate_finding import GateFinding
 from releases.states import GateVerdict, TestingStatus
@@ -35,6 +36,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
     listing = {*context.history.versions, *(version for row in further for version in row.versions)}
     versions = sorted(listing, key=lambda row: row.pk)
     written = {(row.user.pk, row.merge.commit) for row in provider.writers}
+    has_changed_model = any(row.artifact.kind == ArtifactKind.MODEL for row in context.changed)
     return StoredSummary(
         commits=list(islice(commits, MAX_COMMITS)),
         commit_count=len(commits),
@@ -66,6 +68,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         vouched_names=list(_find_vouched_names(context, versions)),
         lookups=provider.lookups,
         has_earlier_rules=context.people.has_earlier_rules,
+        scores=list(summarize_scores(context.models.comparisons)) if has_changed_model else [],
     ).serialize()
 
 
@@ -184,7 +187,7 @@ def _is_unexcused(failure: FailedReport) -> bool:
 
 def _has_passed(result: GateFinding, *, is_rollback: bool) -> bool:
     outcomes = {report.outcome for report in result.sources}
-    if result.outcome.outcome == GateVerdict.PASS:
+    if result.outcome.outcome == GateVerdict.PASS or result.only_lacks_comparison:
         return outcomes != {EvidenceOutcome.INCONCLUSIVE}
     # In a rollback, a report that has since expired only warns.
     return is_rollback and outcomes == {EvidenceOutcome.PASS}

@@ -54,6 +54,8 @@ class ComparisonCheck:
     no_champion: NoChampionAction = NoChampionAction.BLOCK
     spares_deployed: bool = False
     """Whether the deployed version, and one that a rollback restores, get only a warning."""
+    allows_missing_comparison: bool = False
+    """Whether a held-out value without a counterpart of the champion's is a serious risk, not a block."""
 
 
 class ReproducibilityCheckName(StrEnum):

@@ -6,15 +6,23 @@ amount, if that is zero).
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from decimal import Decimal
 from fnmatch import fnmatchcase
 from typing import Final
 
-from common.text_lists import join_first
-from releases.gates import messages
-from releases.gates.checks import ComparisonCheck, MetricThreshold, NoChampionAction
-from releases.gates.gate import Gate, GateItem, GateOutcome
+from models_registry.display.metric_names import is_training_metric
+from releases.gates.checks import ComparisonCheck, MetricThreshold
+from releases.gates.comparison_results import (
+    ComparisonInputs,
+    MetricResult,
+    build_invalid_number_result,
+    build_missing_metric_result,
+    build_no_champion_result,
+    build_not_compared_result,
+    build_training_data_result,
+)
+from releases.gates.gate import Gate, GateItem, GateOutcome, MissingComparison
 from releases.gates.layout import GateLayout, GateMetric
 from releases.gates.measurements import (
     MetricKey,
@@ -29,46 +37,7 @@ from releases.states import GateVerdict
 
 #: MLflow's smallest improvement over a champion whose value is zero.
 _MIN_IMPROVEMENT: Final = Decimal("1e-10")
-_MAX_DATASETS: Final = 5
 _WORST_FIRST: Final = (GateVerdict.FAIL, GateVerdict.INCONCLUSIVE, GateVerdict.WARN)
-
-
-@dataclass(frozen=True, slots=True)
-class ComparisonInputs:
-    """The challenger's and the champion's metrics.
-
-    Attributes:
-        champion: the version deployed in the environment, if any.
-        environment: the environment's name.
-        kind: the evidence kind being compared; empty for model metrics.
-        why_not_compared: why relative requirements are skipped although a champion exists.
-    """
-
-    challenger: MetricMeasurementSet
-    environment: str
-    champion: GateItem | None = None
-    champion_measures: MetricMeasurementSet = field(default_factory=MetricMeasurementSet)
-    why_not_compared: str = ""
-    kind: str = ""
-    has_manual_reports: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class _MetricResult:
-    verdict: GateVerdict
-    message: str
-    remedy: str = ""
-    explanation: str = ""
-    """The message with the dataset. Waivers compare the message, so it stays as released."""
-    missed_bound: tuple[str, str] | None = None
-    """The metric's name and its limit, such as "at least 0.8"."""
-    row: GateMetric | None = None
-
-    @property
-    def layout(self) -> GateLayout:
-        if self.row:
-            return GateLayout(metrics=(self.row,))
-        return GateLayout(self.explanation or self.message)
 
 
 def evaluate_comparison(
@@ -80,17 +49,14 @@ def evaluate_comparison(
         for threshold in compare.metrics
         for result in _check_threshold(threshold, item, inputs)
     ]
-    results = [
-        replace(result, verdict=gate.failure_verdict)
-        if result.verdict == GateVerdict.FAIL
-        else result
-        for result in results
-    ]
+    if compare.allows_missing_comparison:
+        results += _require_held_out_data(compare, inputs)
+    results = [_apply_options(result, gate, compare) for result in results]
     has_measured = bool(results)
     if inputs.champion is None and any(metric.needs_champion for metric in compare.metrics):
-        results.append(_no_champion_result(compare.no_champion, item, inputs.environment))
+        results.append(build_no_champion_result(compare.no_champion, item, inputs.environment))
     elif inputs.why_not_compared:
-        results.append(_MetricResult(GateVerdict.PASS, inputs.why_not_compared))
+        results.append(MetricResult(GateVerdict.PASS, inputs.why_not_compared))
     verdict = next(
         (
             candidate
@@ -103,14 +69,49 @@ def evaluate_comparison(
         verdict = GateVerdict.WARN
     deciding = [result for result in results if result.verdict != GateVerdict.PASS] or results
     explanations = dict.fromkeys(result.explanation or result.message for result in deciding)
+    # Approvers who accept a missing comparison must see the floor that was checked instead.
+    shown = results if all(result.is_missing_comparison for result in deciding) else deciding
     return GateOutcome(
         verdict,
         f"{item}: {' '.join(dict.fromkeys(result.message for result in deciding))}",
         (gate.satisfied_by or _join_remedies(deciding)) if verdict != GateVerdict.PASS else "",
         explanation=f"{item}: {' '.join(explanations)}",
-        layout=GateLayout.join(result.layout for result in deciding),
+        layout=GateLayout.join(result.layout for result in shown),
         applicable=has_measured or verdict != GateVerdict.PASS,
+        missing_comparison=_find_missing_comparison(results),
     )
+
+
+def _require_held_out_data(
+    compare: ComparisonCheck, inputs: ComparisonInputs
+) -> Iterator[MetricResult]:
+    """The floor may be the only check, so training data cannot meet it unless the gate names that data."""
+    for threshold in compare.metrics:
+        if threshold.threshold is None or threshold.dataset or is_training_metric(threshold.metric):
+            continue
+        for key in _find_metric_keys(threshold, inputs):
+            rows = inputs.challenger.find(key)
+            if rows and not any(row.is_held_out for row in rows):
+                yield build_training_data_result(rows[0])
+
+
+def _apply_options(result: MetricResult, gate: Gate, compare: ComparisonCheck) -> MetricResult:
+    if result.verdict == GateVerdict.FAIL:
+        return replace(result, verdict=gate.failure_verdict)
+    if result.is_missing_comparison and compare.allows_missing_comparison:
+        return replace(result, verdict=GateVerdict.WARN)
+    return result
+
+
+def _find_missing_comparison(results: Sequence[MetricResult]) -> MissingComparison | None:
+    missing = [
+        row for row in results if row.is_missing_comparison and row.verdict == GateVerdict.WARN
+    ]
+    if not missing:
+        return None
+    others = {row.verdict for row in results if row not in missing}
+    message = " ".join(dict.fromkeys(row.explanation for row in missing))
+    return MissingComparison(message, meets_floor=others == {GateVerdict.PASS})
 
 
 def digest_compared_values(compare: ComparisonCheck, inputs: ComparisonInputs) -> list[str]:
@@ -155,13 +156,13 @@ def _pair(
     threshold: MetricThreshold, key: MetricKey, inputs: ComparisonInputs
 ) -> list[tuple[MetricMeasurement, MetricMeasurement | None]]:
     return pair_measurements(
-        inputs.challenger.get(key, threshold.dataset),
-        inputs.champion_measures.get(key) if _uses_champion(threshold, inputs) else (),
+        inputs.challenger.find(key, threshold.dataset),
+        inputs.champion_measures.find(key) if _uses_champion(threshold, inputs) else (),
         has_manual_reports=inputs.has_manual_reports,
     )
 
 
-def _join_remedies(results: Sequence[_MetricResult]) -> str:
+def _join_remedies(results: Sequence[MetricResult]) -> str:
     """Join the remedies, with all missed bounds in one sentence."""
     bounds = dict.fromkeys(result.missed_bound for result in results if result.missed_bound)
     others = dict.fromkeys(result.remedy for result in results if result.remedy)
@@ -172,29 +173,13 @@ def _join_remedies(results: Sequence[_MetricResult]) -> str:
     return " ".join([f"Use a version that meets these limits: {limits}.", *others])
 
 
-def _no_champion_result(
-    choice: NoChampionAction, item: GateItem, environment: str
-) -> _MetricResult:
-    prefix = f"No version of {item.artifact} is deployed in {environment} yet"
-    if choice is NoChampionAction.PASS:
-        return _MetricResult(
-            GateVerdict.PASS,
-            f"{prefix}, so there is nothing to compare with; the policy allows it.",
-        )
-    return _MetricResult(
-        GateVerdict.INCONCLUSIVE,
-        f"{prefix}, so there is nothing to compare with.",
-        'For a first deployment, set "no_champion": "pass" on the gate.',
-    )
-
-
 def _check_threshold(
     threshold: MetricThreshold, item: GateItem, inputs: ComparisonInputs
-) -> Iterator[_MetricResult]:
+) -> Iterator[MetricResult]:
     keys = _find_metric_keys(threshold, inputs)
-    unmeasured = [key[1] for key in keys if not inputs.challenger.get(key, threshold.dataset)]
+    unmeasured = [key[1] for key in keys if not inputs.challenger.find(key, threshold.dataset)]
     if unmeasured or not keys:
-        yield _missing_metric_result(threshold, item, unmeasured or [threshold.slice], inputs)
+        yield build_missing_metric_result(threshold, item, unmeasured or [threshold.slice], inputs)
     for key in keys:
         yield from _check_metric(threshold, key, item, inputs)
 
@@ -221,7 +206,7 @@ def _uses_champion(threshold: MetricThreshold, inputs: ComparisonInputs) -> bool
 
 def _check_metric(
     threshold: MetricThreshold, key: MetricKey, item: GateItem, inputs: ComparisonInputs
-) -> Iterator[_MetricResult]:
+) -> Iterator[MetricResult]:
     pairs = _pair(threshold, key, inputs)  # missing values are reported once for all slices
     for row, other in pairs:
         if other or threshold.threshold is not None or len(pairs) == 1:
@@ -231,9 +216,9 @@ def _check_metric(
         return
     # One shared dataset is enough, but training data does not stand in for the champion's holdout.
     rows, shared = [row for row, _ in pairs], [row for row, other in pairs if other]
-    unmatched = find_unmatched(inputs.champion_measures.get(key, threshold.dataset), rows)
+    unmatched = find_unmatched(inputs.champion_measures.find(key, threshold.dataset), rows)
     if not shared or (unmatched and all(row.is_on_training_data for row in shared)):
-        yield _not_compared_result(rows, inputs.champion, inputs)
+        yield build_not_compared_result(rows, inputs.champion, inputs)
 
 
 def _check_measurement(
@@ -242,9 +227,9 @@ def _check_measurement(
     champion_measurement: MetricMeasurement | None,
     item: GateItem,
     inputs: ComparisonInputs,
-) -> Iterator[_MetricResult]:
+) -> Iterator[MetricResult]:
     if measurement.value is None:
-        yield _invalid_number_result(measurement, item)
+        yield build_invalid_number_result(measurement, item)
         return
     if threshold.threshold is not None:
         yield _check_bound(threshold, measurement, measurement.value, threshold.threshold)
@@ -254,40 +239,14 @@ def _check_measurement(
         )
 
 
-def _not_compared_result(
-    measurements: Sequence[MetricMeasurement], champion: GateItem, inputs: ComparisonInputs
-) -> _MetricResult:
-    measurement = measurements[0]
-    if others := inputs.champion_measures.get(measurement.key):
-        return _MetricResult(
-            GateVerdict.INCONCLUSIVE,
-            f"{measurement.name} cannot be compared: it was measured on {_list_datasets(measurements)}, "
-            f"and for the champion {champion} on {_list_datasets(others)}.",
-            "Evaluate both versions on the same holdout data.",
-        )
-    return _MetricResult(
-        GateVerdict.INCONCLUSIVE,
-        f"The champion {champion} has no {measurement.name}, so nothing can be compared.",
-        messages.suggest_upload(inputs.kind, champion)
-        if inputs.kind
-        else f"Measure {champion} on the same data and upload its {measurement.metric}"
-        f"{' in a fairness report' if measurement.slice else ' as evidence of kind metrics'}.",
-    )
-
-
-def _list_datasets(measurements: Sequence[MetricMeasurement]) -> str:
-    labels = sorted({row.dataset_label or "unnamed data" for row in measurements})
-    return ", ".join(labels[:_MAX_DATASETS]) + (" and others" if labels[_MAX_DATASETS:] else "")
-
-
 def _compare_with_champion(
     threshold: MetricThreshold,
     measurement: MetricMeasurement,
     champion_measurement: MetricMeasurement,
     champion: GateItem,
-) -> Iterator[_MetricResult]:
+) -> Iterator[MetricResult]:
     if champion_measurement.value is None:
-        yield _invalid_number_result(champion_measurement, champion)
+        yield build_invalid_number_result(champion_measurement, champion)
         return
     if measurement.value is None:
         return
@@ -333,7 +292,7 @@ def _check_bound(
     *,
     against: str = "",
     requirement: str = "",
-) -> _MetricResult:
+) -> MetricResult:
     operator = "at least" if threshold.greater_is_better else "at most"
     passes = value >= bound if threshold.greater_is_better else value <= bound
     limit = f"{operator} {format_decimal(bound)}"
@@ -341,51 +300,8 @@ def _check_bound(
     rule = f"{against}; required: {requirement}" if against else f"the requirement is {limit}"
     sentence = f"{measurement.name} is {format_decimal(value)}, {rule}."
     if passes:
-        return _MetricResult(GateVerdict.PASS, sentence, row=row)
-    return _MetricResult(
-        GateVerdict.FAIL, sentence, missed_bound=(measurement.name, limit), row=row
-    )
-
-
-def _missing_metric_result(
-    threshold: MetricThreshold, item: GateItem, slices: Sequence[str], inputs: ComparisonInputs
-) -> _MetricResult:
-    """Report a required metric that has no value. The slice "" is the overall value."""
-    metric, kind = threshold.metric, inputs.kind
-    if kind:
-        message = f"No value was reported for {metric}."
-        return _MetricResult(GateVerdict.INCONCLUSIVE, message, messages.suggest_upload(kind, item))
-    if slices == [""]:
-        name, upload_hint, logged = (
-            metric,
-            "Upload it as evidence of kind metrics",
-            f"the metric {metric}",
-        )
-    else:
-        several = len(slices) > 1
-        name = f"{metric} for {', '.join(slices)}"
-        upload_hint = f"Upload a fairness report with {'those slices' if several else 'that slice'}"
-        metrics = ", ".join(f"{metric}__{name_of_slice}" for name_of_slice in slices)
-        logged = f"the metric{'s' if several else ''} {metrics}"
-    name += f" on the dataset {threshold.dataset}" if threshold.dataset else ""
-    if others := inputs.challenger.get((metric, slices[0])):
-        name += f", only on {_list_datasets(others)}"
-    message = f"No value was reported for {name}."
-    similar = sorted({other for other, _ in inputs.challenger if metric in other} - {metric})
-    return _MetricResult(
-        GateVerdict.INCONCLUSIVE,
-        message,
-        f"{upload_hint} for {item}. {messages.suggest_logging(logged, is_alternative=True)}",
-        f"{message} Similar metrics: {join_first(similar)}." if similar and slices == [""] else "",
-    )
-
-
-def _invalid_number_result(measure: MetricMeasurement, item: GateItem) -> _MetricResult:
-    return _MetricResult(
-        GateVerdict.INCONCLUSIVE,
-        f"{measure.name} of {item} is {measure.raw_value or 'no number'} in the {measure.source}.",
-        f"Measure {item} again so that {measure.name} is a finite number.",
-    )
+        return MetricResult(GateVerdict.PASS, sentence, row=row)
+    return MetricResult(GateVerdict.FAIL, sentence, missed_bound=(measurement.name, limit), row=row)
 
 
 def format_decimal(value: Decimal) -> str:

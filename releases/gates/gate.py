@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from fnmatch import fnmatchcase
-from typing import Final
+from typing import Final, NamedTuple
 from unicodedata import normalize
 
 from common.canonical import Json
@@ -210,6 +210,14 @@ class Gate:
         return GateVerdict.WARN if self.on_fail is GateFailureAction.WARN else GateVerdict.FAIL
 
 
+class MissingComparison(NamedTuple):
+    """A comparison with the champion that was impossible, and that the gate leaves to approvers."""
+
+    message: str
+    meets_floor: bool
+    """Whether the gate checked another requirement, and all of those passed."""
+
+
 @dataclass(frozen=True, slots=True)
 class GateOutcome:
     """A gate's verdict and message; `satisfied_by` describes the fix and is empty on a pass."""
@@ -225,6 +233,7 @@ class GateOutcome:
     """False if the gate checked nothing."""
     layout: GateLayout | None = field(default=None, compare=False)
     """The description in parts, unless pages show it as it is."""
+    missing_comparison: MissingComparison | None = field(default=None, compare=False)
 
     @classmethod
     def not_applicable(

@@ -7,8 +7,11 @@ from decimal import Decimal
 from typing import Final, NamedTuple, TypeAlias
 
 from common.canonical import canonical_digest
+from models_registry.display.metric_names import is_cross_validation_score, is_training_metric
 
 _SHORT_DIGEST_LENGTH: Final = 8
+SYNONYMS: Final = {"accuracy": "accuracy_score", "accuracy_score": "accuracy"}
+"""``mlflow.models.evaluate`` logs scikit-learn's name."""
 
 MetricKey: TypeAlias = tuple[str, str]
 """A metric and a slice; the slice is empty for the overall value."""
@@ -61,6 +64,11 @@ class MetricMeasurement:
         return f"{self.dataset_name} ({self.dataset.rpartition(':')[2][:_SHORT_DIGEST_LENGTH]})"
 
     @property
+    def data_label(self) -> str:
+        """Like ``dataset_label``, but never empty."""
+        return self.dataset_label or "unnamed data"
+
+    @property
     def label(self) -> str:
         """The name with the dataset."""
         return f"{self.name} on {self.dataset_label}" if self.dataset else self.name
@@ -70,6 +78,13 @@ class MetricMeasurement:
         return self.has_training_context or (self.dataset_name or self.dataset).lower().startswith(
             "train"
         )
+
+    @property
+    def is_held_out(self) -> bool:
+        """Whether neither its name nor its dataset says that it was measured on the training data."""
+        if is_cross_validation_score(self.metric):
+            return True
+        return not (is_training_metric(self.metric) or self.is_on_training_data)
 
     def has_same_data(self, other: "MetricMeasurement") -> bool:
         """Compare the digests or, if a value has none, the names.
@@ -126,6 +141,13 @@ class MetricMeasurementSet:
         """Return the key's measurements, optionally on the dataset with this name or digest."""
         rows = self.by_key.get(key, ())
         return [row for row in rows if not dataset or dataset in {row.dataset, row.dataset_name}]
+
+    def find(self, key: MetricKey, dataset: str = "") -> Sequence[MetricMeasurement]:
+        """Like ``get``, but without a held-out value, also return those under the metric's other name."""
+        rows, (metric, slice_) = self.get(key, dataset), key
+        if metric not in SYNONYMS or any(row.is_held_out for row in rows):
+            return rows
+        return [*rows, *self.get((SYNONYMS[metric], slice_), dataset)]
 
 
 def pair_measurements(

@@ -5,12 +5,12 @@ from typing import NamedTuple
 
 from django.db.models import Count
 
-from catalog.models import Environment
+from catalog.models import ArtifactKind, ArtifactVersion, Environment
 from releases.contents.deployed_versions import present_in
 from releases.contents.earlier_requests import EarlierRequests
 from releases.contents.version_changes import VersionChange, build_version_changes
 from releases.history.outcomes import VersionOutcomes
-from releases.models import ChangeRequest, Release
+from releases.models import ChangeRequest, ModelCandidate, Release
 from releases.quarantine.lookup import load_release_versions
 from releases.states import ChangeRequestState
 
@@ -49,14 +49,37 @@ def find_promotion_conflict(
         for deployed in change.undone:
             if is_reviewed and change.order.is_known_newer(change.to, deployed.version):
                 continue
+            if is_former_choice(deployed.version, instead_of=change.to):
+                continue
             return PromotionConflict(
                 deployed.number, f"The newer {deployed.version} is deployed to {environment.name}."
             )
     return None
 
 
+def is_former_choice(
+    version: ArtifactVersion, *, instead_of: ArtifactVersion | None = None
+) -> bool:
+    """Return whether another version of its sweep is selected. Their numbers say nothing about quality."""
+    if version.artifact.kind != ArtifactKind.MODEL:
+        return False
+    own = ModelCandidate.objects.filter(version__artifact_version=version, is_selected=False)
+    selected = ModelCandidate.objects.filter(
+        version__model__artifact=version.artifact_id,
+        sweep__in=own.values("sweep"),
+        is_selected=True,
+    )
+    if instead_of:
+        selected = selected.filter(version__artifact_version=instead_of)
+    return selected.exists()
+
+
 def find_request_with_content(
-    changes: Sequence[VersionChange], environment: Environment, states: Sequence[str]
+    changes: Sequence[VersionChange],
+    environment: Environment,
+    states: Sequence[str],
+    *,
+    besides: ChangeRequest | None = None,
 ) -> ChangeRequest | None:
     """Return the newest request in one of the states that contains all of the changed digests."""
     digests, column = {change.to.digest for change in changes}, "release__artifact_versions__digest"
@@ -64,6 +87,7 @@ def find_request_with_content(
         ChangeRequest.objects.filter(
             environment=environment, state__in=states, **{f"{column}__in": digests}
         )
+        .exclude(pk__in=[besides.pk] if besides else [])
         .alias(matched=Count(column, distinct=True))
         .filter(matched=len(digests))
         .order_by("-number")

@@ -7,8 +7,8 @@ from django.db.models import Exists, OuterRef
 from django.utils import timezone
 
 from models_registry.models import Finding, ModelVersion, RegisteredModel
-from releases.model_review.comparison.comparison import compare_versions
 from releases.model_review.comparison.version_data import load_version_data
+from releases.model_review.scores import select_scores
 from releases.model_review.status import load_version_statuses
 from releases.policy.baselines.effective import get_effective_policies
 
@@ -24,10 +24,7 @@ def build_version_table(
     policies = [row.policy for row in get_effective_policies(environments).values()]
     policy = next(filter(None, reversed(policies)), None)
     imported = [row.artifact_version for row in versions if row.artifact_version]
-    scores = {
-        pk: next(iter(compare_versions(data, None, None, policy).scores), None)
-        for pk, data in load_version_data(imported, at=timezone.now()).items()
-    }
+    scores = select_scores(list(load_version_data(imported, at=timezone.now()).values()), policy)
     rows = []
     for version in versions:
         pk = version.artifact_version_id or 0

@@ -38,7 +38,7 @@ from releases.models.inventory import (
     Vulnerability,
 )
 from releases.models.lifted_block import BlockKind, LiftedBlock
-from releases.models.model_subscription import ModelSubscription
+from releases.models.model_subscription import ModelCandidate, ModelSubscription
 from releases.models.pin import Pin
 from releases.models.policy import Policy, PolicyActivation, PolicyVersion
 from releases.models.record import ChangeRecord, CommitLookup, CorrectionCause, RecordCorrection
@@ -82,6 +82,7 @@ __all__ = [
     "IndexedReport",
     "LiftedBlock",
     "Lock",
+    "ModelCandidate",
     "ModelCard",
     "ModelSubscription",
     "Override",

@@ -21,10 +21,10 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
     """
     for name, preset in get_policy_presets().items():
         choices = _get_wizard_choices(document, preset["document"])
-        current = preset["document"] | choices
+        current = _add_comparison_options(preset["document"] | choices, preset["document"])
         former = [row | choices for row in list_former_documents(name)]
         if document != current and document in former:
-            return dict(current)
+            return current
     scopes = {
         (gate["name"], gate.get("evidence")): gate["applies_to"]
         for preset in get_policy_presets().values()
@@ -51,20 +51,33 @@ def _get_wizard_choices(document: Mapping[str, Any], preset: Mapping[str, Any]) 
     return choices
 
 
+def _add_comparison_options(
+    document: Mapping[str, Any], preset: Mapping[str, Any]
+) -> dict[str, Any]:
+    """The project's metrics stay, but their gates get the option that the preset has had since 0.7.0."""
+    updated = deepcopy(dict(document))
+    if any("not_comparable" in gate.get("compare", {}) for gate in preset["gates"]):
+        for gate in (row for row in updated["gates"] if "compare" in row):
+            gate["compare"].setdefault("not_comparable", "warn")
+    return updated
+
+
 def list_former_documents(name: str) -> list[dict[str, Any]]:
     """Return a preset's document as each earlier release installed it, newest first."""
-    documents = [_remove_incident_rules(get_policy_presets()[name]["document"])]
+    documents = [_get_document_of_0_6(get_policy_presets()[name]["document"])]
     file = Path(__file__).parent / "former" / f"{name}.json"
     if file.exists():
         documents.append(json.loads(file.read_bytes()))
     return [*documents, get_former_document(documents[-1])]
 
 
-def _remove_incident_rules(document: Mapping[str, Any]) -> dict[str, Any]:
+def _get_document_of_0_6(document: Mapping[str, Any]) -> dict[str, Any]:
     """Return a preset's document as version 0.6.0 installed it."""
     former = deepcopy(dict(document))
     if former.get("emergency") == {"skip_prerequisites": True}:
         del former["emergency"]
+    for gate in former["gates"]:
+        gate.get("compare", {}).pop("not_comparable", None)
     rollback = former.get("rollback", {})
     rollback.pop("immediate", None)
     for rule in rollback.get("approvals", ()):
@@ -74,7 +87,7 @@ def _remove_incident_rules(document: Mapping[str, Any]) -> dict[str, Any]:
 
 def get_former_document(document: Mapping[str, Any]) -> dict[str, Any]:
     """Return a preset's document as version 0.4.0 and earlier installed it."""
-    document = _remove_incident_rules(document)
+    document = _get_document_of_0_6(document)
     gates = [
         gate | {"applies_to": _FORMER_SCOPE} if _was_widened(gate) else gate
         for gate in document["gates"]

@@ -40,6 +40,7 @@ class Actor(StrEnum):
     APPROVER = "an approver"
     CONTRIBUTOR = "an author or approver"
     CARD_AUTHOR = "the model's owner"
+    MODEL_OWNER = "the model's owner or trainer"
     CARD_REVIEWER = "a reviewer of the model card"
     VALIDATOR = "a validator"
     DEPLOYER = "a user who can deploy"

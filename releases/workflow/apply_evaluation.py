@@ -9,13 +9,14 @@ from copy import copy
 from typing import Any, Final
 
 from audit.recording.record import record
-from catalog.models import User
+from catalog.models import User, UserKind
 from catalog.workers.enqueue import enqueue_task
 from releases.audit_events import ReleaseEvent
 from releases.context.change import ChangeContext
 from releases.evaluation.evaluator import evaluate
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import ChangeRequest
+from releases.reasons import Blocker
 from releases.reasons.reason import Actor
 from releases.states import ChangeRequestState
 from releases.workflow.advancing import (
@@ -30,6 +31,7 @@ from releases.workflow.evaluation_storage import store_evaluation
 from releases.workflow.risks import has_outdated_risks, store_overtaking
 
 PREPARE_CARD_TASK: Final = "releases.prepare_card"
+RENEW_REQUEST_TASK: Final = "releases.renew_automatic_request"
 
 
 def apply_evaluation(
@@ -65,6 +67,7 @@ def apply_evaluation(
     change_request.assignees = find_assignees(evaluation)
     _save_changes(change_request, vars(before))
     _prepare_blocking_cards(evaluation)
+    _renew_if_outdated(change_request, evaluation)
     if finds_risks:
         store_overtaking(change_request)
     evaluation.context.expire()
@@ -91,6 +94,12 @@ def _prepare_blocking_cards(evaluation: ChangeRequestEvaluation) -> None:
         version_id = blocker.params.get("artifact_version")
         if version_id and blocker.actor in {Actor.CARD_AUTHOR, Actor.CARD_REVIEWER}:
             enqueue_task(PREPARE_CARD_TASK, version_id)
+
+
+def _renew_if_outdated(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
+    is_outdated = any(row.code == Blocker.OUTDATED_ADDITIONS for row in evaluation.blockers)
+    if is_outdated and change_request.requested_by.kind == UserKind.SYSTEM:
+        enqueue_task(RENEW_REQUEST_TASK, change_request.number)
 
 
 def _save_changes(change_request: ChangeRequest, saved: Mapping[str, Any]) -> None:

@@ -111,6 +111,11 @@ class AssigneeFinder:
         record = (
             InventoryModel.objects.filter(artifact=version.artifact_id).first() or InventoryModel()
         )
+        if reason.who == Actor.MODEL_OWNER:
+            owners = self._add_delegates(record.owner_id) & self._get_holders(
+                Permission.VIEW_PROJECT
+            )
+            return owners or self._get_active_contributors()
         editors = self._get_holders(Permission.EDIT_MODEL_CARD)
         card = ModelCard.objects.filter(artifact_version=version).first()
         if reason.who == Actor.CARD_AUTHOR:

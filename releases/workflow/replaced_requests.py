@@ -33,9 +33,9 @@ def supersede_blocked_promotion(rollback: ChangeRequest, *, by: User) -> None:
         kind=ChangeKind.PROMOTION,
         state=ChangeRequestState.BLOCKED,
     )
-    for request in _lock(blocked):
+    for request in lock_requests(blocked):
         rollback.ticket = rollback.ticket or request.ticket
-        _supersede(request, "a rollback to its release", by=by)
+        supersede(request, "a rollback to its release", by=by)
 
 
 def supersede_open_promotion(emergency: ChangeRequest, *, by: User) -> list[int]:
@@ -54,14 +54,14 @@ def supersede_open_promotion(emergency: ChangeRequest, *, by: User) -> list[int]
         kind=ChangeKind.PROMOTION,
         imported__isnull=True,
     )
-    promotion = next(_lock(promotions), None)
+    promotion = next(lock_requests(promotions), None)
     if promotion is None:
         return []
     if promotion.requested_by.is_person or hasattr(promotion, "train_member"):
         _require_may_replace(promotion, by)
     emergency.ticket = emergency.ticket or promotion.ticket
     _inherit_settings(emergency, promotion)
-    _supersede(promotion, "an emergency change for its release", by=by)
+    supersede(promotion, "an emergency change for its release", by=by)
     return [promotion.pk]
 
 
@@ -144,17 +144,17 @@ def may_replace(successor: ChangeRequest, request: ChangeRequest) -> bool:
 
 
 def _replace(requests: QuerySet[ChangeRequest], successor: ChangeRequest, *, by: User) -> None:
-    for request in _lock(requests):
+    for request in lock_requests(requests):
         if may_replace(successor, request):
-            _supersede(request, successor.label, by=by)
+            supersede(request, successor.label, by=by)
 
 
-def _lock(requests: QuerySet[ChangeRequest]) -> Iterator[ChangeRequest]:
+def lock_requests(requests: QuerySet[ChangeRequest]) -> Iterator[ChangeRequest]:
     locked = requests.select_for_update(of=("self",), no_key=True).order_by("pk")
     return map(lock_change_request, locked.values_list("pk", flat=True))
 
 
-def _supersede(request: ChangeRequest, by_request: str, *, by: User) -> None:
+def supersede(request: ChangeRequest, by_request: str, *, by: User) -> None:
     apply_transition(
         request,
         ChangeRequestTransition.SUPERSEDE,

@@ -52,10 +52,10 @@ def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader)
     accuracy = re.search(r"Accuracy: (\S+)", reader.output)[1]
     assert accuracy in reader.page.inner_text("main").split()
 
-    reader.follow(read_tutorial(mlflow, "Vouch for new versions", "Review the new versions"))
+    reader.follow(read_tutorial(mlflow, "Vouch for new versions", "Review a failed gate"))
     assert training_line in (reader.directory / "train.py").read_text()
     wait_for_status(mlflow, 3, "blocked (production)")
-    reader.follow(read_tutorial(mlflow, "Review the new versions", "Next steps"))
+    reader.follow(read_tutorial(mlflow, "Review a failed gate", "Next steps"))
     reader.expect_text("postcodes-production v2 is now active")
     for number, status in ((2, "deployed (production)"), (3, "blocked (production)")):
         reader.open(wait_for_status(mlflow, number, status))

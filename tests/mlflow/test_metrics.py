@@ -14,7 +14,8 @@ from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import ModelVersion
 from releases.gates import Gate
 from releases.gates.checks import ComparisonCheck, MetricThreshold
-from releases.gates.comparison import ComparisonInputs, evaluate_comparison
+from releases.gates.comparison import evaluate_comparison
+from releases.gates.comparison_results import ComparisonInputs
 from releases.gates.registry_metrics import RegistryMetricCheck
 from releases.model_review.comparison.evaluation import to_gate_item
 from releases.model_review.comparison.version_data import load_version_data

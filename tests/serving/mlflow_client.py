@@ -24,10 +24,7 @@ def build_houses(seed: int) -> pd.DataFrame:
     )
 
 
-def train(
-    name: str, columns: list[str], bias: int, holdout: int, last_line: str, token: str
-) -> int:
-    """``last_line`` is the one that the wizard gives for the training script."""
+def log_model(columns: list[str], bias: int, holdout: int) -> str:
     training, evaluation = build_houses(0), build_houses(holdout)[[*columns, "price"]]
     with mlflow.start_run():
         model = LinearRegression().fit(training[columns], training["price"] + bias)
@@ -44,10 +41,23 @@ def train(
             model_type="regressor",
             evaluator_config={"log_model_explainability": False},
         )
-    version = mlflow.register_model(logged.model_uri, name).version
+    return logged.model_uri
+
+
+def sweep(
+    name: str, columns: list[str], biases: list[int], holdout: int, last_line: str, token: str
+) -> list[int]:
+    """``last_line`` is the one that the wizard gives for the training script."""
+    uris = [log_model(columns, bias, holdout) for bias in biases]
+    versions = [int(mlflow.register_model(uri, name).version) for uri in uris]
     os.environ["GATEHOUSE_TOKEN"] = token
-    exec(last_line, {"version": version})  # noqa: S102 -- as a part of the training script
-    return int(version)
+    for version in versions:
+        exec(last_line, {"version": version})  # noqa: S102 -- as a part of the training script
+    return versions
+
+
+def train(bias: int, **arguments) -> int:
+    return sweep(biases=[bias], **arguments)[0]
 
 
 def predict(uri: str, columns: list[str]) -> float:
@@ -60,7 +70,11 @@ def main() -> None:
         for line in sys.stdin:
             function, arguments = json.loads(line)
             try:
-                answer = {"result": {"train": train, "predict": predict}[function](**arguments)}
+                answer = {
+                    "result": {"train": train, "sweep": sweep, "predict": predict}[function](
+                        **arguments
+                    )
+                }
             except Exception:  # noqa: BLE001 -- the test reports it
                 answer = {"error": traceback.format_exc()}
             print(json.dumps(answer), file=answers, flush=True)

@@ -40,6 +40,13 @@ class PriceService:
             last_line=self.training_line, token=self.company.trainer_token,
         )  # fmt: skip
 
+    def sweep(self, *biases: int) -> list[int]:
+        """Train one model for each bias, register them all, and return their numbers."""
+        return self.company.call_mlflow(
+            "sweep", name=self.model, columns=COLUMNS, biases=biases, holdout=1,
+            last_line=self.training_line, token=self.company.trainer_token,
+        )  # fmt: skip
+
     def commit_image(self, tag: str, *, columns=COLUMNS) -> str:
         """Commit and tag code that sends these columns. Return the digest that `build.sh` will give it."""
         self.reader.run(f"cd {self.repository.path}\n")
@@ -51,9 +58,10 @@ class PriceService:
         self.images[digest] = tag, list(columns)
         return digest
 
-    def install(self, tag: str, model: int) -> None:
+    def install(self, tag: str, model: int, *, columns=COLUMNS) -> None:
         """Install a new image with plain Helm, with another version of the chart in each environment."""
-        image, uri = f"{IMAGE}:{tag}@{self.commit_image(tag)}", f"models:/{self.model}/{model}"
+        image = f"{IMAGE}:{tag}@{self.commit_image(tag, columns=columns)}"
+        uri = f"models:/{self.model}/{model}"
         for environment, chart in CHART_VERSIONS.items():
             self.company.create_namespace(f"{self.slug}-{environment}")
             self.reader.run(
@@ -108,12 +116,19 @@ class PriceService:
                 )
             raise
 
+    def open_request(self, release: str, name: str) -> None:
+        """Open the release's request for production as this person, once it awaits approval."""
+        number = self.wait_for_request(release, "awaiting_approval")
+        self.company.sign_in(name)
+        self.reader.open(f"{self.company.url}/change-requests/CR-{number}/")
+
+    def open_environment(self) -> None:
+        self.reader.open(f"{self.company.url}/projects/{self.slug}/environments/production/")
+
     def approve(self, release: str, *names: str) -> None:
         """Have these people approve the release's request for production, and wait for its deployment."""
-        number = self.wait_for_request(release, "awaiting_approval")
         for name in names:
-            self.company.sign_in(name)
-            self.reader.open(f"{self.company.url}/change-requests/CR-{number}/")
+            self.open_request(release, name)
             self.reader.select("Approve")
         self.wait_for_request(release, "deployed")
 

@@ -1,17 +1,21 @@
 """A model team adopts a service that Helm has installed, and keeps releasing its regression model."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 
 from tests.serving.company import start_company
-from tests.serving.price_service import PriceService
+from tests.serving.price_service import COLUMNS, PriceService
 from tests.serving.wizard import create_pipeline, set_up_project
 from tests.support.programs import find_program
+from tests.support.wait import wait_for
 
 pytestmark = [
     pytest.mark.timeout(1200),
     pytest.mark.requires(find_program("helm"), reason="Helm is not installed"),
 ]
 MAX_FORMS = 8
+WIDER = (*COLUMNS, "garden")
 
 
 @pytest.fixture
@@ -28,11 +32,12 @@ def adopt(service):
     service.check_serving("1.0.0", 1)
 
 
-def retrain(service, tag, **options):
+def retrain(service, tag, by="rita", **options):
     """The reviewer's approval is the only human action."""
     version = service.train(**options)
-    service.approve(f"{service.model}-{version}+", "rita")
+    service.approve(f"{service.model}-{version}+", by)
     service.check_serving(tag, version)
+    return version
 
 
 def release_image(service, tag, model):
@@ -43,6 +48,73 @@ def release_image(service, tag, model):
     service.check_serving(tag, model)
 
 
+def run_sweep(service, tag):
+    """Eight versions make one request, which lists them all."""
+    before = len(service.list_requests("staging"))
+    versions = service.sweep(30_000, 6_000, 25_000, 0, 9_000, 12_000, 3_000, 40_000)
+    best = versions[3]
+    service.open_request(f"{service.model}-{best}+", "rita")
+    service.reader.expect_text("8 versions, best first")
+    service.approve(f"{service.model}-{best}+", "rita")
+    assert len(service.list_requests("staging")) == before + 1
+    service.check_serving(tag, best)
+    return best
+
+
+def add_feature(service, tag, model):
+    """The model waits for its image. Its holdout has one more column, which costs no extra step."""
+    version = service.train(columns=WIDER)
+    service.company.sign_in("dana")
+    service.reader.open(service.company.url)
+    service.reader.expect_text("Its signature is incompatible")
+    service.check_serving(tag, model)
+    release_pair(service, "2.0.0", version)
+    return version
+
+
+def release_pair(service, tag, model):
+    service.commit_image(tag, columns=WIDER)
+    service.ship("staging", tag, model)
+    service.open_request(tag, "rita")
+    assert "may be worse than the deployed version" in service.reader.page.inner_text("main")
+    service.approve(tag, "rita", "dana")
+    service.check_serving(tag, model)
+
+
+def roll_back(service, tag, model):
+    """The model and its image go back together."""
+    service.company.sign_in("alice")
+    service.open_environment()
+    service.reader.follow(
+        "Select **Roll back**. Enter `Prices are off.` in **Reason**, and select **Roll back**."
+    )
+    wait_for(lambda: service.list_requests()[0]["kind"] == "rollback")
+    wait_for(lambda: service.list_requests()[0]["state"] == "deployed", seconds=90, every=0.5)
+    assert service.predict("production") == (tag, model)
+    assert service.predict("staging")[0] == "2.0.0"
+    service.open_environment()
+    service.reader.follow("Select **Unpin**. Enter `Fixed.` in **Reason**, and select **Unpin**.")
+
+
+def start_holiday(service):
+    """Rita consents to Alice as her delegate."""
+    company, reader, now = service.company, service.reader, datetime.now(UTC)
+    company.sign_in("rita")
+    reader.follow(f"""
+        Open <http://localhost:8123/account/absences/>. Enter `{now:%Y-%m-%dT%H:%M}` in **Start**,
+        enter `{now + timedelta(days=7):%Y-%m-%dT%H:%M}` in **End**, and select **Save absence**.
+    """)
+    company.sign_in("alice")
+    reader.follow(f"""
+        Open <http://localhost:8123/projects/{service.slug}/absences/>.
+        Enter `alice` in **Delegate**, and select **Assign delegate**.
+    """)
+    company.sign_in("rita")
+    [proposal] = company.get("config-changes/?state=pending")["results"]
+    reader.open(f"{company.url}/config-changes/{proposal['id']}/")
+    reader.select("Approve")
+
+
 def test_second_month(company):
     service = PriceService(company, "prices", "house-price")
     adopt(service)
@@ -51,9 +123,27 @@ def test_second_month(company):
 
     create_pipeline(service)
     release_image(service, "1.1.0", model=2)
-    retrain(service, "1.1.0", bias=4_000)
+    best = run_sweep(service, "1.1.0")
+    wider = add_feature(service, "1.1.0", best)
+    roll_back(service, "1.1.0", best)
+    release_pair(service, "2.0.1", wider)
+
+    start_holiday(service)
+    latest = retrain(service, "2.0.1", by="alice", columns=WIDER, holdout=2)
+    company.sign_in("rita")
+    company.reader.follow("Open <http://localhost:8123/account/absences/>. Select **End absence**.")
+
+    second = PriceService(company, "quotes", service.model)
+    second.install("5.0.0", latest, columns=WIDER)
+    set_up_project(second, floor=30_000)
+    second.approve("imported-", "dana", "rita")
+    service.training_line += f"\n{second.training_line}"
+    newest = retrain(service, "2.0.1", columns=WIDER, holdout=2)
+    assert second.predict("production") == ("5.0.0", latest)
+    second.approve(f"{service.model}-{newest}+", "rita")
+    second.check_serving("5.0.0", newest)
 
     company.sign_in("alice")
-    assert service.list_open_findings() == []
+    assert service.list_open_findings() + second.list_open_findings() == []
     changes = company.get("audit/change-report/")["results"]
     assert [row for row in changes if row["change_request"] is None] == []

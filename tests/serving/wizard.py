@@ -34,7 +34,7 @@ def set_up_project(service: PriceService, *, floor: int) -> None:
     links = copy_links(reader, "dana", "rita") if is_first else {}
     reader.follow(f"""
         Choose `{METRIC}` in **Metric**, enter `{floor}` in **Floor**, enter `Prices houses.` in **Purpose**,
-        and choose `dana@example.com` in **Owner**.
+        and choose `dana@example.com` in **Owner**. Enter `5` in **Pause before a request**.
         {"Choose `dana@example.com` in **Who trains as**." if is_first else ""}
     """)
     expect(reader.page.get_by_role("combobox", name="Metric")).to_contain_text(" on holdout-1 (")

@@ -11,6 +11,7 @@ from django.db.models import Q
 from assurance.packs.model_record.files import ModelRecord
 from assurance.packs.scope import PackScope
 from catalog.models import ArtifactKind, ArtifactVersion
+from models_registry.inventory.models import InventoryModel
 from releases.model_review.comparison.comparison import compare_versions
 from releases.model_review.comparison.summary import (
     ModelSummary,
@@ -22,8 +23,9 @@ from releases.model_review.comparison.version_data import (
     is_conclusive,
     load_version_data,
 )
-from releases.models import ChangeRequest, Evidence
+from releases.models import ApprovalDecision, ChangeRequest, Evidence
 from releases.policy.baselines.effective import get_evaluated_policy
+from releases.states import OPEN_STATES
 
 MAX_MODELS: Final = 5
 
@@ -32,6 +34,8 @@ class OpeningModel(NamedTuple):
     summary: ModelSummary
     request: ChangeRequest | None
     scores_at: datetime
+    approvers: list[str]
+    record: InventoryModel | None
 
 
 def load_opening_models(
@@ -88,11 +92,24 @@ def _load(version: ArtifactVersion, request: ChangeRequest | None, at: datetime)
                 champion = _load_data(
                     version.artifact.versions.get(version=row["version"]), ended_at
                 )
-    comparison = compare_versions(_load_data(version, ended_at), champion, None, policy)
+    is_past = request is not None and request.state not in OPEN_STATES
+    comparison = compare_versions(
+        _load_data(version, ended_at), champion, None, policy, is_past=is_past
+    )
     [summary] = load_model_summaries(
         [comparison], "", decided_at=decided_at, card_at=ended_at, until=at
     )
-    return OpeningModel(summary, request, ended_at)
+    record = InventoryModel.objects.filter(artifact=version.artifact_id).first()
+    return OpeningModel(summary, request, ended_at, _list_approvers(request, at), record)
+
+
+def _list_approvers(request: ChangeRequest | None, at: datetime) -> list[str]:
+    if request is None:
+        return []
+    approvals = request.approvals.filter(
+        decision=ApprovalDecision.APPROVED, voided_at=None, given_at__lte=at
+    )
+    return [row.person.display_name for row in approvals.select_related("person")]
 
 
 def _load_data(version: ArtifactVersion, at: datetime) -> ModelVersionData:

@@ -11,6 +11,7 @@ from common.text_lists import join_first
 from models_registry.models import ModelPlot
 from releases.errors import EvidenceLost
 from releases.evidence.storage import open_evidence_file
+from releases.model_review.comparison.formats import EMPTY_CELL
 from releases.model_review.comparison.plots import PlotFigure
 
 _MAX_PIXELS: Final = 60_000_000
@@ -46,31 +47,18 @@ class ReportOpening:
         return content
 
     def _iter_blocks(self, model: OpeningModel) -> Iterator[dict[str, Any]]:
-        summary, request, panel = model.summary, model.request, model.summary.panel
-        facts = [
-            ["Purpose", " · ".join(summary.purpose) or "Not stated"],
-            ["Limitations", " · ".join(summary.limitations) or "Not stated"],
-        ]
-        if request:
-            is_left_out = summary.data.version.artifact_id in request.not_applied
-            state = "not applied" if is_left_out else request.get_state_display().lower()
-            state += ", report-only" if request.report_only else ""
-            facts.append(
-                ["Change request", f"{request.label} to {request.environment.name}: {state}"]
-            )
-            facts.append(["Champion", panel.champion or "None recorded"])
+        summary, panel = model.summary, model.summary.panel
         yield {"heading": panel.challenger, "level": 1}
-        yield {"facts": [*facts, ["As of", f"{model.scores_at:%Y-%m-%d %H:%M} UTC"]]}
+        yield {"facts": list(_iter_facts(model))}
         if panel.headline:
             yield {
-                "header": ["Metric", "Dataset", "Champion", "This version", "Result"],
-                "wide": [True, True, False, False, False],
+                "header": ["Metric", panel.champion_title, "This version", "Result"],
+                "wide": [True, True, True, False],
                 "rows": [
                     [
                         row.name,
-                        row.dataset,
-                        row.champion,
-                        row.challenger,
+                        _name_score(row.champion, row.champion_dataset or row.dataset),
+                        _name_score(row.challenger, row.dataset),
                         row.change_label if panel.is_compared else "",
                     ]
                     for row in panel.headline
@@ -81,7 +69,9 @@ class ReportOpening:
         for pair in summary.plots:
             sides = [(panel.challenger, pair.challenger)]
             if panel.is_compared:
-                sides.insert(0, (f"{panel.champion} (champion)", pair.champion))
+                sides.insert(
+                    0, (f"{panel.champion} ({panel.champion_title.lower()})", pair.champion)
+                )
             yield {"title": pair.title, "plots": [self._build_figure(*side) for side in sides]}
         for remark in summary.data.record.plot_remarks if summary.data.record else ():
             yield {"text": remark}
@@ -100,3 +90,23 @@ class ReportOpening:
                 return {"caption": f"{caption} See the folder plots/.", "sha256": plot.sha256}
             self.images[plot.file_name], self._pixels = content, pixels
         return {"caption": caption, "sha256": plot.sha256, "file": plot.file_name}
+
+
+def _iter_facts(model: OpeningModel) -> Iterator[list[str]]:
+    summary, request, record = model.summary, model.request, model.record
+    yield ["Purpose", " · ".join(summary.purpose) or "Not stated"]
+    yield ["Limitations", " · ".join(summary.limitations) or "Not stated"]
+    yield ["Current owner", record.owner.display_name if record and record.owner else "Unassigned"]
+    yield ["Current risk tier", record.get_risk_tier_display() if record else "Not set"]
+    if request:
+        is_left_out = summary.data.version.artifact_id in request.not_applied
+        state = "not applied" if is_left_out else request.get_state_display().lower()
+        state += ", report-only" if request.report_only else ""
+        yield ["Change request", f"{request.label} to {request.environment.name}: {state}"]
+        yield ["Approved by", ", ".join(model.approvers) or "No approval"]
+        yield [summary.panel.champion_title, summary.panel.champion or "None recorded"]
+    yield ["As of", f"{model.scores_at:%Y-%m-%d %H:%M} UTC"]
+
+
+def _name_score(value: str, dataset: str) -> str:
+    return value if value == EMPTY_CELL else f"{value} on {dataset}"

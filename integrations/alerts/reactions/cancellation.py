@@ -7,8 +7,24 @@ from models_registry.retraining.rules import lock_retraining_request
 from models_registry.states import RetrainingState
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
-from releases.states import OPEN_STATES, ChangeRequestTransition
+from releases.models import ChangeKind, ChangeRequest
+from releases.states import OPEN_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.transitions import apply_transition
+
+
+def _lock_request(number: int) -> ChangeRequest:
+    """Follow a model's request to the one that replaced it after another chart or image was deployed."""
+    request = lock_change_request(number)
+    if request.state != ChangeRequestState.SUPERSEDED or request.kind != ChangeKind.PROMOTION:
+        return request
+    renewed = ChangeRequest.objects.open().filter(
+        environment=request.environment_id,
+        requested_by=request.requested_by_id,
+        release__base=request.release.base_id or request.release_id,
+        auto_promotion=None,
+    )
+    successor = renewed.values_list("number", flat=True).first()
+    return lock_change_request(successor) if successor else request
 
 
 def cancel_reaction(alert: Signal, *, reason: str) -> None:
@@ -18,8 +34,11 @@ def cancel_reaction(alert: Signal, *, reason: str) -> None:
     """
     others = Signal.objects.open().exclude(pk=alert.pk)
     if alert.change_request_id is not None:
-        rollback = lock_change_request(alert.change_request_id)
-        if rollback.state in OPEN_STATES and not others.filter(change_request=rollback).exists():
+        rollback = _lock_request(alert.change_request_id)
+        is_shared = others.filter(
+            change_request__in=[alert.change_request_id, rollback.pk]
+        ).exists()
+        if rollback.state in OPEN_STATES and not is_shared:
             private = {"comment": reason}
             apply_transition(
                 rollback,

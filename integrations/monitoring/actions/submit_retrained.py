@@ -21,6 +21,7 @@ from releases.actions.submit_automatically import RequestCause, open_automatic_r
 from releases.models import ChangeRequest, Release
 from releases.policy.baselines.effective import get_effective_policy
 from releases.states import ACTIVE_STATES
+from releases.workflow.skipped_models import skip_if_incompatible
 
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
@@ -61,6 +62,7 @@ def _submit(
             f"{version} was retrained and submitted in {alert.change_request.label}."
         )
     except DomainError as error:
+        skip_if_incompatible(error)
         why = error.message
         alert.consequence = f"{version} was retrained, but no change request was opened. {why}"
         record(

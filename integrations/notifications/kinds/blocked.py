@@ -1,5 +1,6 @@
 """Notification: a gate blocks a change request."""
 
+from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -8,6 +9,7 @@ from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 from releases.reasons import Effect
+from releases.reasons.codes.blockers import FLOOR_BLOCKERS
 from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 
@@ -25,6 +27,12 @@ class RequestBlockedNotification(ChangeRequestNotification):
     needs_action = True
     verb = "blocked"
     action = "View failed gates"
+
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
+        """Also tell the owner of a model that production's floor holds back."""
+        assignees = context.request.assignees if context.request else {}
+        owners = (int(pk) for pk, task in assignees.items() if task["code"] in FLOOR_BLOCKERS)
+        return {*super().get_recipient_ids(context), *owners}
 
     def get_due_at(self, context: EventContext) -> datetime:
         """Delay the message, because the gates may pass shortly."""

@@ -157,7 +157,12 @@ def _plan_settings(state: SetupState, fields: dict[str, Any]) -> Iterator[Write]
 
 
 def _plan_subscription(fields: dict[str, Any]) -> Write:
-    return partial(set_model_subscription, fields["model"], is_active=fields["is_automatic"])
+    return partial(
+        set_model_subscription,
+        fields["model"],
+        is_active=fields["is_automatic"],
+        pause_seconds=fields["pause_seconds"],
+    )
 
 
 def _describe_model(state: SetupState, model: RegisteredModel) -> Iterator[str]:
@@ -170,8 +175,10 @@ def _describe_model(state: SetupState, model: RegisteredModel) -> Iterator[str]:
         owner = "its owner is invited"
     mode = "automatically" if subscription.is_active else "manually"
     yield f"{model.name}: {record.risk_tier} risk tier, {owner}. New versions are requested {mode}."
+    if subscription.is_active and subscription.pause_seconds:
+        yield f"After {subscription.pause_seconds} seconds without a new version, the best one is requested."
     if subscription.skip_reason:
-        yield f"Version {subscription.last_number} was not requested. {subscription.skip_reason}"
+        yield f"The latest version was not requested. {subscription.skip_reason}"
     for author in find_unmatched_trainers(state):
         event = (
             "they accept the invitation"

@@ -82,6 +82,13 @@ class GateForm(RuleForm):
             **{"pass": "Check only the floor"},
         )
         self._add_choice(
+            "If the scores cannot be compared",
+            "compare",
+            "not_comparable",
+            block="Block the change",
+            warn="Check the floor, and show a serious risk",
+        )
+        self._add_choice(
             "If an unchanged or restored version fails",
             "compare",
             "deployed_versions",

@@ -97,7 +97,14 @@ def _get_recorded_content(data: ModelVersionData) -> CardContent:
     card.add_rows(
         "metrics",
         [
-            ("metrics", {"type": row.metric, "value": str(row.value), "slice": row.slice})
+            (
+                "metrics",
+                {
+                    "type": row.metric,
+                    "value": str(row.value),
+                    "slice": _name_slice(row.slice, row.dataset_name or row.dataset),
+                },
+            )
             for row in values
         ],
     )
@@ -146,9 +153,13 @@ def _build_metric_row(metric: dict[str, Any]) -> dict[str, str]:
     is_slice = bool(name) and "=" in slice_name
     value = metric.get("said") if metric["value"] is None else repr(metric["value"])
     kind = name if is_slice else str(metric["key"])
-    dataset = f"dataset={metric['dataset']}" if metric.get("dataset") else ""
-    slices = filter(None, (slice_name if is_slice else "", dataset))
-    return {"type": kind, "value": value or "", "slice": ", ".join(slices)}
+    slices = _name_slice(slice_name if is_slice else "", metric.get("dataset", ""))
+    return {"type": kind, "value": value or "", "slice": slices}
+
+
+def _name_slice(slice_name: str, dataset: str) -> str:
+    """A card's metric has no field for its dataset."""
+    return ", ".join(filter(None, (slice_name, dataset and f"dataset={dataset}")))
 
 
 def _format_column(column: dict[str, Any]) -> str:

@@ -1,6 +1,6 @@
 """Compute the differences between the version under review and the deployed version."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from enum import StrEnum
@@ -8,13 +8,11 @@ from typing import Any
 
 from models_registry.display.metric_names import (
     get_metric_direction,
-    is_cross_validation_score,
     is_timing,
-    is_training_metric,
     rank_metric,
 )
 from releases.gates.measurements import (
-    MetricKey,
+    SYNONYMS,
     MetricMeasurement,
     find_unmatched,
     pair_measurements,
@@ -92,8 +90,7 @@ class MetricComparisonRow:
     def is_held_out(self) -> bool:
         """Whether neither its name nor its dataset says that it was measured on the training data."""
         measure = self.challenger or self.champion
-        is_training = is_training_metric(self.metric) or (measure and measure.is_on_training_data)
-        return is_cross_validation_score(self.metric) or not is_training
+        return measure is not None and measure.is_held_out
 
     @property
     def rank(self) -> tuple[int, ...]:
@@ -138,6 +135,8 @@ class ModelVersionComparison:
     parameters: Sequence[ValueComparisonRow]
     data: Sequence[DatasetChange]
     code: Sequence[ValueComparisonRow]
+    is_past: bool = False
+    """Whether ``champion`` is the version that a started change replaced."""
 
     @property
     def scores(self) -> list[MetricComparisonRow]:
@@ -181,6 +180,8 @@ def compare_versions(
     champion: ModelVersionData | None,
     serving: ChampionModelVersion | None,
     policy: Policy | None,
+    *,
+    is_past: bool = False,
 ) -> ModelVersionComparison:
     lines = list(_compare_metrics(challenger, champion, policy))
     return ModelVersionComparison(
@@ -192,6 +193,7 @@ def compare_versions(
         parameters=_compare_parameters(challenger, champion),
         data=compare_datasets(challenger.datasets, champion.datasets if champion else None),
         code=_compare_code(challenger, champion),
+        is_past=is_past,
     )
 
 
@@ -217,10 +219,12 @@ def _compare_metrics(
         *(get_referenced_fields(text, "evidence") or () for text in expressions)
     )
     champion_measures = champion.measures if champion else type(challenger.measures)()
-    keys: Iterable[MetricKey] = dict.fromkeys([*challenger.measures, *champion_measures])
-    for key in sorted(keys):
+    gated |= {SYNONYMS[name] for name in directions if name in SYNONYMS}
+    own = set(challenger.measures)
+    synonyms = {(SYNONYMS.get(metric), slice_) for metric, slice_ in own}
+    for key in sorted(own | (set(champion_measures) - synonyms)):
         for row, other in _pair_for_display(
-            challenger.measures.get(key), champion_measures.get(key)
+            challenger.measures.get(key), champion_measures.find(key)
         ):
             yield MetricComparisonRow(
                 metric=key[0],

@@ -7,11 +7,11 @@ from datetime import datetime
 from catalog.models import ArtifactVersion
 from models_registry.models import ModelVersion
 from releases.gates.comparison import (
-    ComparisonInputs,
     digest_compared_values,
     evaluate_comparison,
     find_replaced_failures,
 )
+from releases.gates.comparison_results import ComparisonInputs
 from releases.gates.gate import Gate, GateItem, GateOutcome
 from releases.gates.measurements import MetricMeasurementSet, ReplacedFailure
 from releases.gates.reproducibility import evaluate_reproducibility
@@ -20,6 +20,7 @@ from releases.model_review.comparison.champion import (
     ChampionVersionMap,
 )
 from releases.model_review.comparison.version_data import ModelVersionData
+from releases.model_review.signatures import compare_signatures
 from releases.models import ChangeKind, ChangeRequest, Evidence
 
 
@@ -134,6 +135,7 @@ class ComparisonEvaluator:
             else MetricMeasurementSet()
             for data in (challenger_data, champion_data)
         ]
+        own, other = challenger_data.record, champion_data.record if champion_data else None
         return ComparisonInputs(
             challenger=measures[0],
             environment=self.change_request.environment.name,
@@ -142,6 +144,10 @@ class ComparisonEvaluator:
             why_not_compared=self._get_skip_reason(challenger_data, champion),
             kind=kind,
             has_manual_reports=self.has_manual_reports(challenger_data),
+            champion_model_id=other.mlflow_model_id if other else "",
+            has_other_inputs=bool(
+                own and other and compare_signatures(other.signature, own.signature).inputs
+            ),
         )
 
     def _get_skip_reason(

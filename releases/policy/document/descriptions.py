@@ -64,7 +64,7 @@ _FIELD_ORDER: Final = (
     "evidence", "per_release", "require_ci",
     "excused_by", "expression", "code_review", "bots", "login", "paths", "compare",
     "reproducibility", "fairness", "metrics", "no_champion", "metric", "dataset", "slice",
-    "deployed_versions", "greater_is_better",
+    "deployed_versions", "not_comparable", "greater_is_better",
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
     "min_ratio", "max_difference", "min_n", "attributes", "small_slices",
     "licenses", "allow", "deny", "unknown", "except", "on_fail", "on_inconclusive",
@@ -363,6 +363,10 @@ def _describe_comparison(compare: ComparisonCheck) -> list[str]:
             "Passes if no version is deployed yet."
             if compare.no_champion == NoChampionAction.PASS
             else "Blocks if no version is deployed yet."
+        )
+    if compare.allows_missing_comparison:
+        sentences.append(
+            "Needs a score on held-out data. If it cannot be compared, that is a serious risk."
         )
     if compare.spares_deployed:
         sentences.append("An unchanged version or a rollback only gets a warning.")

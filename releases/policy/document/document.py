@@ -350,6 +350,7 @@ def _parse_compare(compare: Mapping[str, Any]) -> ComparisonCheck:
         metrics=tuple(_parse_threshold(metric) for metric in compare["metrics"]),
         no_champion=NoChampionAction(compare.get("no_champion", "block")),
         spares_deployed=compare.get("deployed_versions") == "warn",
+        allows_missing_comparison=compare.get("not_comparable") == "warn",
     )
 
 

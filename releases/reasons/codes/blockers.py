@@ -68,6 +68,18 @@ class Blocker(ReasonCode):
         Actor.REQUESTER,
         "Submit the release again.",
     )
+    BELOW_FLOOR = (
+        "below_floor",
+        "An automatic request would deploy a model whose score is below production's floor.",
+        Actor.MODEL_OWNER,
+        "Train a better version. To try this one here anyway, submit it manually.",
+    )
+    UNKNOWN_SCORE = (
+        "unknown_score",
+        "The version that was selected from a sweep has no score for production's floor.",
+        Actor.MODEL_OWNER,
+        "Evaluate the version. To deploy it here without a score, submit it manually.",
+    )
     UNREVIEWED_DOWNGRADE = (
         "unreviewed_downgrade",
         "Without any approval, it would replace a newer version that was deployed after its submission.",
@@ -146,3 +158,7 @@ class Blocker(ReasonCode):
 
 RETRIED_BLOCKERS: Final = frozenset({Blocker.TARGET_UNAVAILABLE, Blocker.GATE_SOURCE_UNAVAILABLE})
 """These block so that a gate can be waived, but a pipeline keeps waiting for them."""
+
+
+FLOOR_BLOCKERS: Final = frozenset({Blocker.BELOW_FLOOR, Blocker.UNKNOWN_SCORE})
+"""These stop only automatic requests."""

@@ -267,6 +267,12 @@ class Risk(ReasonCode):
         Actor.REQUESTER,
         "Evaluate both on the same dataset.",
     )
+    MISSING_COMPARISON = (
+        "missing_comparison",
+        "A gate could not compare the version with the deployed one, and checked only its floor.",
+        Actor.APPROVER,
+        "Accept it with your approval, or ask for both to be evaluated on the same dataset.",
+    )
     CHANGED_COMPARISON = (
         "changed_comparison",
         "The comparison no longer uses production monitoring reports.",
@@ -285,9 +291,21 @@ class Risk(ReasonCode):
     METRIC_WARNING = "metric_warning", "The model's metrics have a warning.", *_READ_MODEL
     INPUT_SCHEMA = (
         "input_schema",
-        "The model's inputs changed.",
+        "The model's inputs or outputs changed.",
         Actor.APPROVER,
         "Check that its callers send the new inputs.",
+    )
+    INCOMPATIBLE_MODEL = (
+        "incompatible_model",
+        "The model's signature is incompatible with the deployed one, and no image changes with it.",
+        Actor.REQUESTER,
+        "Ship it in one release with the image that calls it, unless the deployed image is ready for it.",
+    )
+    UNTESTED_COMBINATION = (
+        "untested_combination",
+        "An earlier environment never ran this model and this image together.",
+        Actor.APPROVER,
+        "Check that they work together, or promote the other one first.",
     )
     UNCOMMITTED_CODE = (
         "uncommitted_code",

@@ -61,7 +61,7 @@ def _find_causes(
     ):
         subjects.append(files)
     if subjects:
-        yield f"it changes {join_first(subjects)}"
+        yield f"it changes {join_first(list(dict.fromkeys(subjects)))}"
     elif unknown := [label for label, paths in by_part.items() if paths is None]:
         yield f"the changed files of {join_first(unknown)} are unknown"
     if not differences.parts and CONFIGURATION_KIND in condition.kinds:
@@ -99,6 +99,7 @@ def _find_uncovered(
 ) -> Reason | None:
     parts = context.differences.parts or [ChangedPart("a redeployment")]
     labels = [part.label for part in parts if not _is_covered(context, conditions, part)]
+    labels = list(dict.fromkeys(labels))
     template = "No rule covers {parts}, so all rules apply."
     if baseline := rule.name.rpartition(BASELINE_NAME_SEPARATOR)[0]:
         template = "No rule of the baseline {baseline} covers {parts}, so all of its rules apply."

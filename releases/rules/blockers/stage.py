@@ -14,6 +14,7 @@ from releases.rules.blockers.content import (
     check_unreviewed_downgrades,
 )
 from releases.rules.blockers.policy import check_import, check_policy, check_protection
+from releases.rules.blockers.production_floor import check_production_floor
 from releases.rules.blockers.rollbacks import check_rollback
 from releases.rules.blockers.target import check_dry_run, check_target
 from releases.rules.gates.gate_finding import GateFinding
@@ -32,6 +33,7 @@ def find_blockers(
         *check_rollback(context),
         *(list(check_composed_release(context)) or check_unreviewed_downgrades(context, review)),
         *check_retirement(context),
+        *check_production_floor(context),
         *check_import(context, review),
         *check_target(context),
         *check_dry_run(context),

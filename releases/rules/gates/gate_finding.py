@@ -82,6 +82,12 @@ class GateFinding(NamedTuple):
         return self.outcome.outcome.is_passing
 
     @property
+    def only_lacks_comparison(self) -> bool:
+        """Whether it warns only because the champion has no comparable value."""
+        missing = self.outcome.missing_comparison
+        return bool(missing and missing.meets_floor and self.outcome.outcome == GateVerdict.WARN)
+
+    @property
     def has_no_report(self) -> bool:
         """Whether the gate had nothing to read about its item."""
         is_inconclusive = self.outcome.outcome == GateVerdict.INCONCLUSIVE

@@ -178,7 +178,8 @@ def find_gate_warnings(context: ChangeContext, gates: Sequence[GateFinding]) -> 
     for finding in gates:
         is_warning = finding.outcome.outcome == GateVerdict.WARN and finding.unmet is None
         is_spared = finding.params.get("is_exempt") and not finding.outcome.applicable
-        if is_warning and finding.gate != KNOWN_AUTHORS_GATE and not is_spared:
+        is_ordinary = finding.gate == KNOWN_AUTHORS_GATE or is_spared
+        if is_warning and not (is_ordinary or finding.only_lacks_comparison):
             warnings[finding.gate].append(finding)
     for name, (first, *others) in warnings.items():
         template = "The gate {gate} has a warning. {detail}"

@@ -1,7 +1,6 @@
 """What an approver must know about the models in a release."""
 
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Iterator, Sequence
 
 from django.urls import reverse
 
@@ -15,18 +14,44 @@ from releases.model_review.comparison.panel import ComparisonPanel
 from releases.models import ValidationOutcome
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
+from releases.rules.gates.gate_finding import GateFinding
 
-_MAX_COLUMNS: Final = 5
+
+def find_missing_comparisons(
+    context: ChangeContext, gates: Sequence[GateFinding]
+) -> Iterator[Reason]:
+    for gate in gates:
+        missing = gate.outcome.missing_comparison
+        if not (missing and gate.item and gate.is_passing):
+            continue
+        version = gate.item.artifact_version
+        risk = Risk.MISSING_COMPARISON(
+            "{version} may be worse than the deployed version. {detail}",
+            version=version,
+            detail=missing.message,
+            gate=gate.gate,
+        )
+        deployed = context.applied_ids.get(version.artifact_id)
+        finding = RiskFinding.of(
+            risk.code, gate.gate, version.digest, deployed, label="the missing comparison"
+        )
+        yield risk.with_link("#gates-title", "View gates").serious([finding])
 
 
-def find_model_risks(context: ChangeContext) -> Iterator[Reason]:
+def find_model_risks(context: ChangeContext, gates: Sequence[GateFinding]) -> Iterator[Reason]:
     models = context.models
+    reported = {
+        str(gate.item.artifact_version_id)
+        for gate in gates
+        if gate.item and gate.outcome.missing_comparison and gate.is_passing
+    }
     for panel in models.comparison_panels:
+        if panel.id not in reported:
+            yield from _find_different_data(panel)
         yield from _find_in_comparison(panel)
     for version in models.versions:
         if record := models.records.get(version.pk):
-            deployed = models.records.get(context.applied_ids.get(version.artifact_id, 0))
-            for risk in _find_in_registry(version, record, deployed):
+            for risk in _find_in_registry(version, record):
                 yield risk.with_link(
                     reverse("models_registry:version", args=[record.pk]), "View version"
                 )
@@ -72,13 +97,7 @@ def find_rejected_models(context: ChangeContext) -> Iterator[Reason]:
             yield risk.serious([finding] if version in context.changed else ())
 
 
-def _find_in_registry(
-    version: ArtifactVersion, record: ModelVersion, deployed: ModelVersion | None
-) -> Iterator[Reason]:
-    if deployed and (change := describe_input_change(deployed.signature, record.signature)):
-        yield Risk.INPUT_SCHEMA(
-            "The input schema of {version} changed: {change}.", version=version, change=change
-        )
+def _find_in_registry(version: ArtifactVersion, record: ModelVersion) -> Iterator[Reason]:
     if cause := _explain_unknown_metrics(record):
         yield Risk.UNKNOWN_METRICS(
             "The latest metrics of {version} are unknown: {cause}.", version=version, cause=cause
@@ -99,39 +118,11 @@ def _explain_unknown_metrics(record: ModelVersion) -> str:
     return "MLflow could not be read" if record.metrics_error else ""
 
 
-def describe_input_change(before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
-    """Describe how the inputs of two model signatures differ; empty if they do not."""
-    old, new = _get_inputs(before), _get_inputs(after)
-    if list(old.items()) == list(new.items()):
-        return ""
-    if not old or not new:
-        return f"the {'new' if old else 'deployed'} version declares no inputs to compare"
-    changes = [
-        *(f"removed {name}" for name in old if name not in new),
-        *(f"added {name} ({kind})" for name, kind in new.items() if name not in old),
-        *(
-            f"{name} from {old[name]} to {kind}"
-            for name, kind in new.items()
-            if old.get(name, kind) != kind
-        ),
-    ]
-    if len(changes) > _MAX_COLUMNS:
-        changes[_MAX_COLUMNS:] = [f"and {len(changes) - _MAX_COLUMNS} more"]
-    return ", ".join(changes) or "the columns are in a different order"
-
-
-def _get_inputs(signature: Mapping[str, Any]) -> dict[str, str]:
-    return {
-        column["name"] or f"input {position}": column["type"]
-        for position, column in enumerate(signature.get("inputs", ()), start=1)
-    }
-
-
-def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Reason]:
+def _find_different_data(panel: ComparisonPanel) -> Iterator[Reason]:
     anchor = f"#comparison-title-{panel.id}"
     if lines := panel.on_other_data:
         new, old = (
-            join_first(sorted({row.dataset_label or "unnamed data" for row in side if row}))
+            join_first(sorted({row.data_label for row in side if row}))
             for side in ([line.challenger for line in lines], [line.champion for line in lines])
         )
         yield Risk.DIFFERENT_DATA(
@@ -143,6 +134,10 @@ def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Reason]:
             version=panel.challenger,
             champion=panel.champion,
         ).with_link(anchor, "View comparison")
+
+
+def _find_in_comparison(panel: ComparisonPanel) -> Iterator[Reason]:
+    anchor = f"#comparison-title-{panel.id}"
     if worse := panel.regressions:
         yield Risk.WORSE_MODEL(
             "{version} is worse than {champion} in {metrics}.",

@@ -22,6 +22,11 @@ from releases.rules.risks.advisories import (
     find_suppressed_advisories,
 )
 from releases.rules.risks.authors import find_claimed_history, find_claimed_versions, find_only_bots
+from releases.rules.risks.compatibility import (
+    find_incompatible_models,
+    find_signature_changes,
+    find_untested_combinations,
+)
 from releases.rules.risks.discussion import find_open_comments, find_unmet_conditions
 from releases.rules.risks.earlier_requests import find_in_earlier_requests, find_rollbacks_elsewhere
 from releases.rules.risks.gates import (
@@ -33,7 +38,11 @@ from releases.rules.risks.gates import (
     find_unmet_gates,
     find_waived_gates,
 )
-from releases.rules.risks.models import find_model_risks, find_rejected_models
+from releases.rules.risks.models import (
+    find_missing_comparisons,
+    find_model_risks,
+    find_rejected_models,
+)
 from releases.rules.risks.scans import (
     find_scan_warnings,
     find_severe_vulnerabilities,
@@ -92,6 +101,7 @@ class ChangeRisks(FactGroup):
             *find_rollbacks_elsewhere(context),
             *find_unmet_gates(context, gates),
             *find_not_applied(context),
+            *find_incompatible_models(context),
             *find_rolled_back_state(context),
             *find_overwritten_changes(context),
             *find_partial_rollback(context),
@@ -105,6 +115,7 @@ class ChangeRisks(FactGroup):
             *find_replaced_sboms(context),
             *find_rejected_models(context),
             *find_replaced_metrics(context, gates),
+            *find_missing_comparisons(context, gates),
             *find_regrouped_releases(context),
             *find_changed_values(context),
             *find_side_effects(context),
@@ -135,7 +146,9 @@ class ChangeRisks(FactGroup):
             *find_scan_warnings(self._scans),
             *find_suppressed_advisories(context),
             *find_missing_feeds(context),
-            *find_model_risks(context),
+            *find_untested_combinations(context),
+            *find_model_risks(context, gates),
+            *find_signature_changes(context),
             *find_removed_commits(context),
             *find_unmet_conditions(context),
         ]

@@ -4,6 +4,7 @@ import pytest
 from django.utils import timezone
 
 from assurance.packs.model_record.opening import load_opening_models
+from assurance.packs.model_record.opening_layout import ReportOpening
 from assurance.packs.scope import PackScope
 from audit.verify import gatehouse_verify as verifier
 from models_registry.models import ModelPlot
@@ -44,3 +45,23 @@ def test_pack_has_the_scores_and_plots_of_the_decision(anna, pack_builder, tmp_p
         assert pack.omitted_attachments == {"missing": 1}
         assert run_verifier(folder, "--log-key", pack_builder.vkey)[0] == verifier.VERIFIED
         assert_released_verifier_accepts(folder)
+
+
+def test_opening_after_a_rollback_names_each_dataset_and_no_champion(db, anna, settings):
+    settings.MODELS_SYNC_SECONDS = 0
+    team = ModelTeam(anna, comparison_gate())
+    first = team.ship(team.submit(team.train(0.9)))
+    team.ship(team.submit(team.train(0.95, ("march", "33333333"))))
+    rollback = team.ship(team.roll_back(first, by=team.ben))
+    [model] = load_opening_models(
+        PackScope(change_requests=(rollback.number,)), None, timezone.now()
+    )
+    opening = ReportOpening(archive=None)
+    opening.add_model(model)
+    _, facts, scores = opening.blocks
+    facts = dict(facts["facts"])
+    assert (facts["Previous"], facts["Current owner"]) == ("credit 2", "Unassigned")
+    assert facts["Approved by"] == rollback.approvals.get().person.display_name
+    assert facts["Current risk tier"]
+    assert scores["rows"][0][1:3] == ["0.95 on march (33333333)", "0.9 on holdout (11111111)"]
+    assert "hampion" not in str(opening.blocks)

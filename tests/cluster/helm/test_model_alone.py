@@ -1,9 +1,15 @@
 """A model alone gets the chart and images that run in each environment."""
 
 import pytest
+from django.db import transaction
 
 from catalog.errors import AlreadyExists
+from catalog.models import get_system_user
+from deployments.runner.dry_run import dry_run
+from releases.actions.reevaluate import reevaluate
 from releases.actions.release_version import release_version
+from releases.actions.renew_automatic_request import renew_automatic_request
+from releases.actions.submit_automatically import RequestCause, open_automatic_request
 from releases.errors import Quarantined
 from releases.simulation.dry_run import simulate_change_request
 from tests import factories
@@ -112,3 +118,22 @@ def test_unchanged_image_that_was_installed_by_tag_gets_no_warning(shop, real_cl
     request = deploy(shop.scenario.request(release=release_model(shop, 1)))
     assert "@sha256" not in str(read("deployment", "api")["spec"])
     assert "not enforced" not in f"{request.risks} {request.dry_run}"
+
+
+def test_automatic_request_follows_an_image_that_overtakes_it(shop, chart, greeting, read):
+    scenario, model = shop.scenario, release_model(shop, 1)
+    image = scenario.version()
+    ahead = scenario.request(chart, image)
+    with transaction.atomic():
+        waiting = open_automatic_request(model, scenario.staging, RequestCause(), reason="New.")
+    assert renew_automatic_request(waiting.number) is None
+    deploy(ahead)
+    reevaluate(waiting.number, by=get_system_user())
+    renewed = renew_automatic_request(waiting.number)
+    assert renew_automatic_request(waiting.number) is None
+    waiting.refresh_from_db()
+    assert (waiting.state, renewed.reason) == ("superseded", "New.")
+    dry_run(renewed.number)
+    deploy(renewed)
+    assert greeting() == "s3://models/fraud/1/"
+    assert image.digest in str(read("deployment", "api")["spec"])

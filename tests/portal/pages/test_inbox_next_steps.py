@@ -1,5 +1,7 @@
 """Whatever waits for a person is in that person's inbox."""
 
+from dataclasses import replace
+
 import pytest
 from django.db import transaction
 
@@ -52,15 +54,17 @@ def test_every_reason_code_that_waits_for_a_person_reaches_their_inbox():
         Actor.DEPLOYER: team.otto,
         Actor.APPROVER: team.sam,
         Actor.ADMINISTRATOR: team.admin,
+        Actor.MODEL_OWNER: team.ben,  # without an owner, the author
     }
     assert {*OWN_SECTIONS.values()} <= {section.name for section in get_inbox_sections()}
     request = team.request(team.change())
     evaluation = evaluate(ChangeContext(request))
+    subject = {"artifact_version": evaluation.context.versions[0].pk}
     for codes, state in ((Blocker, "blocked"), (Wait, "scheduled"), (Notice, "awaiting_approval")):
         for code in {row for row in codes if row.actor} - {*OWN_SECTIONS, *ADVICE, *WAITS_FOR_TIME}:
             with transaction.atomic():
                 request.state = state
-                set_reasons(request, [code()])
+                set_reasons(request, [replace(code(), params=subject)])
                 request.assignees = find_assignees(evaluation)
                 request.save()
                 assert [

@@ -49,6 +49,7 @@ ANSWERS = {
     "purpose": "Ranks loans.",
     "owner": "dana@example.com",
     "risk_tier": "high",
+    "pause_seconds": "",
 }
 
 
@@ -278,6 +279,19 @@ def test_each_version_is_requested_once_until_turned_off(wizard):
         ("loans-1", "awaiting_approval"),
         ("loans-2", "blocked"),
     ]
+
+
+def test_pause_is_suggested_but_does_not_delay_the_first_request(start):
+    wizard = start()
+    wizard.submit("people", members="dana@example.com", for_risk_or_validator="rita")
+    answers = {name: value for name, value in ANSWERS.items() if name != "pause_seconds"}
+    assert "After 60 seconds without" in page_text(wizard.submit("model", **answers))
+    wizard.run_workers()
+    wizard.train(accuracy=0.95)
+    wizard.run_workers()
+    assert wizard.project.change_requests.get().release.version == "loans-1"
+    page = wizard.client.get(f"/models/{ModelSubscription.objects.get().model_id}/", follow=True)
+    assert "Best version after a pause of 60 seconds" in page_text(page)
 
 
 def test_registry_user_cannot_deploy_to_protected_environment_without_approval(wizard):

@@ -5,7 +5,8 @@ from decimal import Decimal
 import pytest
 
 from releases.gates.checks import ComparisonCheck, MetricThreshold, NoChampionAction
-from releases.gates.comparison import ComparisonInputs, evaluate_comparison
+from releases.gates.comparison import evaluate_comparison
+from releases.gates.comparison_results import ComparisonInputs
 from releases.gates.gate import Gate, GateFailureAction, GateItem
 from releases.gates.measurements import MetricMeasurement, MetricMeasurementSet
 from releases.states import GateVerdict

@@ -173,8 +173,8 @@ def test_each_figure_names_its_source_and_dataset(scene):
         challenger, {"auc": 0.8, "dataset": "2026-09", "environment": "test"}, name="holdout"
     )
     assert get_auc_row(challenger).notes == [
-        "champion: metrics report, dataset not stated",
-        "challenger: metrics report holdout from test, dataset 2026-09",
+        "other version: metrics report, dataset not stated",
+        "this version: metrics report holdout from test, dataset 2026-09",
     ]
 
 

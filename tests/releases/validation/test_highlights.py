@@ -4,7 +4,6 @@ import pytest
 from django.urls import reverse
 from django.utils import timezone
 
-from releases.rules.risks.models import describe_input_change
 from tests.releases.model_review.test_comparison import add_registry_record, mark_deployed
 from tests.releases.validation.helpers import condition, create_record, validate
 
@@ -13,23 +12,7 @@ def inputs(**columns):
     return {"inputs": [{"name": name, "type": kind} for name, kind in columns.items()]}
 
 
-@pytest.mark.parametrize(
-    ("after", "expected"),
-    [
-        (inputs(age="long", pay="double"), ""),
-        (inputs(pay="double", age="long"), "the columns are in a different order"),
-        (
-            inputs(age="float", zip="string"),
-            "removed pay, added zip (string), age from long to float",
-        ),
-        ({}, "the new version declares no inputs to compare"),
-    ],
-)
-def test_input_changes_are_described(after, expected):
-    assert describe_input_change(inputs(age="long", pay="double"), after) == expected
-
-
-@pytest.mark.reasons("input_schema", "uncommitted_code")
+@pytest.mark.reasons("uncommitted_code")
 def test_page_highlights_what_changed_since_the_deployed_version(cards, record, version, client):
     def risks(candidate):
         request = cards.scene.request(cards.scene.release(candidate))
@@ -50,7 +33,10 @@ def test_page_highlights_what_changed_since_the_deployed_version(cards, record, 
     changed = cards.version()
     add_registry_record(cards.scene, changed, signature=inputs(pay="long"), git_dirty=True)
     assert risks(changed) == [
-        f"The input schema of {changed} changed: removed age, added pay (long).",
+        (
+            f"The signature of {changed} is incompatible with that of credit-model 1.1.0, and no "
+            "image changes with it: added pay (long), removed age."
+        ),
         f"{changed} was trained with uncommitted code changes.",
         "The risk tier of credit-model was lowered from critical to high.",
         "1 open condition.",

@@ -18,6 +18,7 @@ from tests.deployments.delivery import test_model_risks
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sbom, trivy
 from tests.deployments.rendering import test_serious_risks
 from tests.guarantees.rules.changes import build_junit
+from tests.models_registry.subscriptions import test_compatibility, test_missing_comparison
 from tests.releases.risks.acceptance import test_rollback_codes
 from tests.releases.risks.acceptance.team import DATABASE, HARMLESS, MALWARE, PATCHES, ROUTES, plan
 from tests.releases.validation.helpers import create_record, validate
@@ -152,6 +153,8 @@ IN_OTHER_MODULES = {
     "unmet_gate",
     "skipped_prerequisite",
     "rolled_back_elsewhere",
+    *test_compatibility.CODES,
+    *test_missing_comparison.CODES,
     *test_serious_risks.CODES,
     *test_model_risks.CODES,
     *test_rollback_codes.CODES,
@@ -164,6 +167,7 @@ NEVER_ACCEPTED = {
     "removed_commits", "retrained", "skipped_versions", "suppressed_vulnerability", "uncertain_state",
     "unchecked_item", "uncommitted_code", "unconfirmed_credential", "unfair_model", "unknown_metrics",
     "unproven_location", "missing_feed", "removed_quarantine", "waived_gate", "worse_model",
+    "untested_combination",
 }  # fmt: skip
 """Warnings, and decisions that were already made. ``reason_codes`` checks that none has findings."""
 
