@@ -51,7 +51,7 @@ def release_image(service, tag, model):
 def run_sweep(service, tag):
     """Eight versions make one request, which lists them all."""
     before = len(service.list_requests("staging"))
-    versions = service.sweep(30_000, 6_000, 25_000, 0, 9_000, 12_000, 3_000, 40_000)
+    versions = service.sweep(30_000, 12_000, 25_000, 0, 14_000, 16_000, 10_000, 40_000)
     best = versions[3]
     service.open_request(f"{service.model}-{best}+", "rita")
     service.reader.expect_text("8 versions, best first")
