@@ -78,6 +78,7 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     )
     if "name_pattern" in changed:
         cancel_alias_sharing(project.pk)
+        _mark_deselected(registry)
     # A running sync uses the old settings. Revoke its lease so that its results are discarded.
     Sync.objects.filter(registry=registry).update(
         pages={}, due_at=timezone.now(), lease_holder="", lease_until=None
@@ -93,6 +94,13 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     )
     enqueue_registry_sync(registry.pk)
     return registry
+
+
+def _mark_deselected(registry: Registry) -> None:
+    names = registry.models.values_list("name", flat=True)
+    selected = [name for name in names if matches_patterns(name, registry.model_patterns)]
+    registry.models.filter(name__in=selected, is_deselected=True).update(is_deselected=False)
+    registry.models.exclude(name__in=selected).update(is_deselected=True)
 
 
 def _find_unfollowing(registry: Registry, old_patterns: str) -> list[Environment]:

@@ -33,6 +33,8 @@ class RegisteredModel(models.Model):
     created_in_mlflow_at = models.DateTimeField(null=True, blank=True)
     gone_at = models.DateTimeField(null=True, blank=True)
     """When its deletion in MLflow was detected. Imported data is kept."""
+    is_deselected = models.BooleanField(default=False, db_default=False)
+    """Whether a change of the registry's name patterns left it out."""
     former_names = ArrayField(models.CharField(max_length=500), default=list)
     """Previous names in MLflow, oldest first."""
     fingerprint = models.CharField(max_length=64, blank=True)

@@ -9,8 +9,9 @@ from django.db.models import Exists, OuterRef, Q, QuerySet
 from catalog.models import Project, ProjectUserObjectPermission, RiskTier, User, UserKind
 from catalog.permissions import Permission, is_administrator
 from models_registry.inventory.models import InventoryModel, Lifecycle
-from models_registry.models import Finding
+from models_registry.models import Finding, RegisteredModel
 from releases.forms.user_choices import UserChoiceField, get_users_with_permission, set_user_choices
+from releases.models import ReleaseItem
 
 IN_SERVICE: Final = ~Q(lifecycle=Lifecycle.RETIRED) & Q(project__archived_at=None)
 """The models that the dashboard counts."""
@@ -40,6 +41,13 @@ def _has_findings() -> Q:
             )
         )
     )
+
+
+def _is_left_over() -> Q:
+    """Match a model that a wider name pattern imported, and that the project never used."""
+    deselected = RegisteredModel.objects.filter(artifact=OuterRef("artifact"), is_deselected=True)
+    released = ReleaseItem.objects.filter(artifact_version__artifact=OuterRef("artifact"))
+    return Q(Exists(deselected), ~Exists(released), edited_at=None)
 
 
 class InventoryFilter(forms.Form):
@@ -88,6 +96,8 @@ class InventoryFilter(forms.Form):
         }.get(data.get("show", ""), Q())
         if text := data.get("q"):
             condition &= Q(name__icontains=text) | Q(artifact__name__icontains=text)
+        else:
+            condition &= ~_is_left_over()
         return InventoryModel.objects.visible_to(self._user).filter(
             condition, **{lookup: value for lookup, value in lookups.items() if value}
         )

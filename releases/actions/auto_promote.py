@@ -15,6 +15,7 @@ from releases.actions.submit_automatically import RequestCause, open_automatic_r
 from releases.audit_events import ReleaseEvent
 from releases.changes.auto_promotion import get_following_environment
 from releases.context.change import ChangeContext
+from releases.errors import AlreadyRequested, IncompatibleModel
 from releases.history.promotions import is_former_choice
 from releases.models import AutoPromotion, ChangeRequest
 from releases.quarantine.lookup import load_release_versions
@@ -58,6 +59,7 @@ def auto_promote(promotion_id: int) -> ChangeRequest | None:
     except InvalidState as error:
         promotion.skip_reason = error.message
         skip_if_incompatible(error)
+        is_covered = isinstance(error, AlreadyRequested | IncompatibleModel)
     promotion.save(update_fields=["handled_at", "skip_reason"])
     record(
         ReleaseEvent.AUTO_PROMOTION_SKIPPED,
@@ -66,6 +68,7 @@ def auto_promote(promotion_id: int) -> ChangeRequest | None:
         release=source.release.version,
         environment=environment.name,
         why=promotion.skip_reason,
+        is_covered=is_covered,
     )
     return None
 
@@ -88,4 +91,4 @@ def _check_promotion(promotion: AutoPromotion, environment: Environment) -> None
     if promotion.initiator.kind == UserKind.SYSTEM and not promotion.source.caused_by:
         release = promotion.source.release
         if any(map(is_former_choice, load_release_versions(release.base_id or release.pk))):
-            raise InvalidState("A better version of its sweep was requested.")
+            raise AlreadyRequested("A better version of its sweep was requested.")

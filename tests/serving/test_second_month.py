@@ -69,7 +69,6 @@ def add_feature(service, tag, model):
     service.reader.expect_text("Its signature is incompatible")
     service.check_serving(tag, model)
     release_pair(service, "2.0.0", version)
-    return version
 
 
 def release_pair(service, tag, model):
@@ -124,9 +123,9 @@ def test_second_month(company):
     create_pipeline(service)
     release_image(service, "1.1.0", model=2)
     best = run_sweep(service, "1.1.0")
-    wider = add_feature(service, "1.1.0", best)
+    add_feature(service, "1.1.0", best)
     roll_back(service, "1.1.0", best)
-    release_pair(service, "2.0.1", wider)
+    release_pair(service, "2.0.1", service.train(columns=WIDER, bias=1_000))
 
     start_holiday(service)
     latest = retrain(service, "2.0.1", by="alice", columns=WIDER, holdout=2)

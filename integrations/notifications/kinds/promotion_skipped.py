@@ -3,8 +3,9 @@
 from collections.abc import Collection
 from typing import Final
 
-from django.db.models import Exists, OuterRef
+from django.db.models import Exists, OuterRef, Q
 
+from catalog.models import ArtifactKind
 from integrations.notifications.kind import (
     ChangeRequestNotification,
     fall_back_to_deployers,
@@ -16,7 +17,7 @@ from releases.states import UNSUCCESSFUL_STATES
 
 
 class PromotionSkippedNotification(ChangeRequestNotification):
-    """With a trigger, the run has ended green, so nothing else tells the authors."""
+    """With a trigger, the run has ended green, and a model has none. Nothing else tells the authors."""
 
     name = "promotion_skipped"
     title = "Release not promoted"
@@ -30,9 +31,12 @@ class PromotionSkippedNotification(ChangeRequestNotification):
         """Nobody has to act if this release or a later one was requested there."""
         if context.request is None:
             return False
-        promotions = AutoPromotion.objects.filter(
-            source=context.request, environment__target__options__has_key="trigger"
-        )
+        is_unattended = Q(environment__target__options__has_key="trigger")
+        if not context.data.get("is_covered"):  # by another request, or by the owner's task
+            is_unattended |= Q(
+                source__release__artifact_versions__artifact__kind=ArtifactKind.MODEL
+            )
+        promotions = AutoPromotion.objects.filter(is_unattended, source=context.request)
         requested = ChangeRequest.objects.filter(
             environment=OuterRef("environment"), release__gte=context.request.release_id
         )

@@ -164,12 +164,15 @@ class ModelVersionData:
             self.record.metrics if self.registry_metrics is None else self.registry_metrics
         ):
             latest.setdefault(get_series(metric), metric)  # 0.4.0 stored one entry per run
+        # Keras logs `accuracy` for the training data and `val_accuracy` for the rest, both without a dataset.
+        names = {str(metric["key"]) for metric in latest.values()}
         for metric in chain.from_iterable(map(get_candidates, latest.values())):
             source = f"{self.record.model.registry.product.label} run"
             # MLflow has no slices, so they are encoded in the name: auc__region=north.
             name, _, slice_name = str(metric["key"]).partition("__")
             is_slice = bool(name) and "=" in slice_name
             value = metric["value"]
+            is_fit_score = f"val_{metric['key']}" in names and not metric.get("dataset")
             yield MetricMeasurement(
                 name if is_slice else str(metric["key"]),
                 slice_name if is_slice else "",
@@ -179,7 +182,7 @@ class ModelVersionData:
                 dataset=metric.get("dataset_digest") or metric.get("dataset", ""),
                 dataset_name=metric.get("dataset", "") if metric.get("dataset_digest") else "",
                 is_from_registry=True,
-                has_training_context=metric.get("dataset_digest") in training,
+                has_training_context=metric.get("dataset_digest") in training or is_fit_score,
                 measured_at=self._get_time(metric),
                 earlier=tuple(map(float_to_decimal, metric.get("earlier", ()))),
             )

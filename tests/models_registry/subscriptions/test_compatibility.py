@@ -147,3 +147,19 @@ def test_combination_that_staging_never_ran_is_a_risk(team):
     team.work()
     assert "untested_combination" not in get_risks(team.waiting)
     assert (team.approve_all(), team.models) == (["rita"], ("2", "2"))
+
+
+def test_authors_hear_that_a_rolled_back_model_was_not_promoted_with_the_fix(team):
+    first = ChangeRequest.objects.get(environment=team.production)
+    model = team.train(0.9, columns=WIDER).artifact_version
+    team.stage(model, team.build("ben"))
+    team.approve_all()
+    team.roll_back(first, by=team.ann)
+    team.work()
+    queue_all()
+    team.stage(model, team.build("ben"))
+    queue_and_send()
+    [message] = (
+        row for row in mail.outbox if "not promoted" in row.subject and team.ben.email in row.to
+    )
+    assert "(rolled back)" in message.body

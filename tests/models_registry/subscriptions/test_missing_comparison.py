@@ -96,3 +96,10 @@ def test_model_page_lists_scores_on_one_dataset(team):
     page = team.browser(team.mei).get(f"/models/{team.model.pk}/", follow=True).text
     assert (page.count(">on holdout (11111111)<"), page.count(">on march (33333333)<")) == (2, 1)
     assert "0.81" not in page.partition("versions-title")[2].partition("</table>")[0]
+
+
+def test_keras_training_accuracy_does_not_meet_the_floor(team):
+    version = team.train(0.99, None)
+    team.writer.measure(team.writer.run(), version.mlflow_model_id, ("val_accuracy", 0.6, 0))
+    team.stage(version.artifact_version, by=team.mei)
+    assert "only on training data" in team.waiting.blocking[0]

@@ -215,3 +215,21 @@ def test_linking_a_trainer_needs_approval_only_where_it_matters(first, anna):
     proposed(lambda: add_identity(noor, kind="mlflow", value="maya", by=admin))
     proposed(lambda: add_identity(noor, kind="mlflow", value="wandb:noor", by=admin))
     proposed(lambda: add_identity(factories.person("priya"), kind="mlflow", value="p", by=admin))
+
+
+@pytest.mark.parametrize("was_released", [False, True])
+def test_deselected_model_leaves_the_inventory_list_unless_it_was_used(
+    imported_model, client, was_released
+):
+    def is_listed(**filters):
+        return bool(client.get("/models/", filters).context["summaries"])
+
+    first = imported_model
+    client.force_login(factories.admin())
+    if was_released:
+        ids = [first.version(MODEL).artifact_version_id]
+        create_release(first.project, version="r1", artifact_versions=ids, by=factories.admin())
+    first.change(name_pattern="fraud")
+    assert (is_listed(), is_listed(q=MODEL)) == (was_released, True)
+    first.change(name_pattern="credit-*")
+    assert is_listed()
