@@ -6,7 +6,7 @@ from datetime import datetime
 from django.db.models import QuerySet, prefetch_related_objects
 
 from catalog.artifacts.identity import SameContent, find_fact_sources
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactVersion, UserKind
 from common.db.compiled_query import compiled_query
 from releases.contents.earlier_requests import EarlierRequest, EarlierRequests
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS, IncludedVersion
@@ -44,6 +44,7 @@ from releases.models import (
     CommentKind,
     LiftedBlock,
 )
+from releases.states import ACTIVE_STATES
 
 
 class PastFacts(FactGroup):
@@ -186,6 +187,15 @@ class PastFacts(FactGroup):
     def imported_digests(self) -> set[str]:
         """The digests that an import of the live state has exempted."""
         return load_imported_digests(self._change.environment)
+
+    @fact
+    def awaited_import(self) -> ChangeRequest | None:
+        """For an automatic request, the open import of an environment that has no deployment yet."""
+        request = self._change.change_request
+        if request.requested_by.kind != UserKind.SYSTEM or self.deployments.current:
+            return None
+        requests = ChangeRequest.objects.filter(environment=request.environment_id)
+        return requests.filter(state__in=ACTIVE_STATES, imported__isnull=False).first()
 
 
 @compiled_query("person")

@@ -56,7 +56,7 @@ def test_weak_model_is_blocked_and_good_model_reaches_production(mlflow, reader)
     assert training_line in (reader.directory / "train.py").read_text()
     wait_for_status(mlflow, 3, "blocked (production)")
     reader.follow(read_tutorial(mlflow, "Review a failed gate", "Next steps"))
-    reader.expect_text("postcodes-production v2 is now active")
+    reader.expect_text("postcodes-production v3 is now active")
     for number, status in ((2, "deployed (production)"), (3, "blocked (production)")):
         reader.open(wait_for_status(mlflow, number, status))
         reader.expect_text(f"Digits {number}")

@@ -35,7 +35,8 @@ class Journey:
         reader.page.on("request", self.record)
 
     def record(self, request) -> None:
-        if request.method == "POST" and "/accounts/" not in request.url:
+        is_lookup = "/model-registries/models/" in request.url
+        if request.method == "POST" and "/accounts/" not in request.url and not is_lookup:
             self.forms.append(request.url)
 
     def follow(self, start: str, end: str) -> None:
@@ -62,12 +63,25 @@ class Journey:
         links = finish_wizard(reader, self.mlflow)
         reader.page.get_by_text("Add this step").click()
         reader.follow("""
-            Choose `Shell script` in **CI system**, enter `orders-api` in **Image name**,
-            enter `api/server` in **Workload**, and select **Create pipeline**.
+            **production: CR-1 is waiting for the invited approvers**.
+            Choose `Shell script` in **CI system**, and select **Create pipeline**.
         """)
         reader.run(f"CI_TOKEN={copy(reader, 'New token for your pipeline')}\n")
         for name, link in links.items():
             accept_invitation(reader, name, link)
+
+    def approve_import(self) -> None:
+        """It protects production, so the first version needs a voucher too."""
+        self.reader.sign_in("dana")
+        self.wait_for_state(1, "awaiting_approval")
+        self.reader.select("Approve")
+        self.wait_for_state(1, "deployed")
+        self.follow("Vouch for new versions", "Retrain")
+        self.reader.run(
+            f"gatehouse register --url {self.url} --project postcodes --model Digits/1\n"
+        )
+        self.reader.open(self.url)
+        self.reader.sign_in("rita")
 
     def approve_model(self, number: int) -> float:
         """Approve as the only human action, and return the accuracy that the workload serves."""
@@ -122,19 +136,16 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
     reader, main = journey.reader, journey.reader.page.locator("main")
     journey.set_up()
     assert 0 < len(journey.forms) <= MAX_ADMINISTRATOR_FORMS, journey.forms
+    journey.approve_import()
     journey.forms.clear()
     first = journey.approve_model(1)
     [record] = journey.get("model-inventory/")["results"]
     assert (record["owner"], record["risk_tier"]) == ("dana", "high")
 
-    journey.follow("Vouch for new versions", "Retrain")
-    reader.open(journey.url)
-    reader.sign_in("rita")
-    journey.forms.clear()
     reader.run("python3 train.py 400\n")
     second = journey.approve_model(2)
     reader.run("python3 train.py 20\n")
-    journey.wait_for_state(3, "blocked")
+    journey.wait_for_state(4, "blocked")
     expect(main).to_contain_text(
         re.compile(rf"0\.[0-7]\d*\s+Digits 2 has {second}"), timeout=60_000
     )
@@ -143,7 +154,7 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
     assert first < second < journey.approve_model(4)
 
     digest = journey.ship_image()
-    journey.wait_for_state(5, "awaiting_approval")
+    journey.wait_for_state(6, "awaiting_approval")
     reader.select("Inbox")
     expect(main.get_by_role("heading", name="Inbox")).to_be_visible()
     expect(main).not_to_contain_text("Postcodes 1.0.0")
@@ -156,7 +167,8 @@ def test_each_change_asks_one_person_after_eight_forms(journey, kubectl, namespa
 
     reader.sign_in("rita")
     assert journey.get("projects/postcodes/environments/production/")["protected"]
-    journey.follow("Raise the floor", "Next steps")
+    steps = read_tutorial(journey.mlflow, "Raise the floor", "Next steps")
+    reader.follow(steps.replace("CR-1", "CR-2"))  # CR-1 is the import
     reader.run("cd\npython3 train.py 80\n")
-    journey.wait_for_state(6, "blocked")
+    journey.wait_for_state(7, "blocked")
     expect(main).to_contain_text(re.compile(r"at least 0\.9\b"), timeout=60_000)

@@ -11,6 +11,9 @@ from portal.setup.imports import describe_import, list_importable_targets, reque
 from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
 from releases.changes.list_rows import get_change_request_url
+from releases.models import ChangeRequest
+from releases.reasons import Blocker, Effect
+from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 
 
@@ -39,10 +42,10 @@ class ImportStep(SetupStep):
             if request.state == ChangeRequestState.DEPLOYED:
                 messages.append(f"{name}: imported in {request.label}.")
                 continue
-            status = request.get_state_display().lower()
-            messages.append(
-                f"{name}: {request.label} is {status}. {' '.join(request.blocking[:1])}"
-            )
+            status, blocker = request.get_state_display().lower(), " ".join(request.blocking[:1])
+            if state.invitations and _lacks_approvers(request):
+                status, blocker = "waiting for the invited approvers", ""
+            messages.append(f"{name}: {request.label} is {status}. {blocker}")
             links.append((get_change_request_url(request.number), f"View {request.label}"))
         importable = list_importable_targets(state)
         for target in state.unimported_targets if state.policies else ():
@@ -63,6 +66,10 @@ class ImportStep(SetupStep):
         if not (targets := list_importable_targets(state)):
             raise InvalidState("There is nothing that you can import.")
         return " ".join(request_imports(state, targets))
+
+
+def _lacks_approvers(request: ChangeRequest) -> bool:
+    return any(row.code == Blocker.TOO_FEW_APPROVERS for row in get_reasons(request, Effect.BLOCK))
 
 
 STEP: Final = ImportStep()

@@ -86,6 +86,12 @@ class Blocker(ReasonCode):
         Actor.REQUESTER,
         "If that is intended, withdraw this request and submit it again.",
     )
+    AWAITING_IMPORT = (
+        "awaiting_import",
+        "An automatic request would change the live state that an open first import describes.",
+        Actor.APPROVER,
+        "Approve or reject the import.",
+    )
     IMPORT_WITHOUT_APPROVER = (
         "import_without_approver",
         "An import into a protected environment needs an approval rule.",

@@ -72,3 +72,13 @@ def check_import(context: ChangeContext, review: ReviewProgress) -> Iterator[Rea
             "rule.",
             environment=context.environment.name,
         ).with_advice("Activate a policy with one.")
+
+
+def check_awaited_import(context: ChangeContext) -> Iterator[Reason]:
+    """Deploying first would fail the import. A release with the import's chart has its own blocker."""
+    if context.release.base_id is None and (awaited := context.past.awaited_import):
+        yield Blocker.AWAITING_IMPORT(
+            "The live state of {environment} is being imported in CR-{change_request}.",
+            environment=context.environment.name,
+            change_request=awaited.number,
+        ).with_advice("Approve the import. This request then continues.")

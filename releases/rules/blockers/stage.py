@@ -13,7 +13,12 @@ from releases.rules.blockers.content import (
     check_retirement,
     check_unreviewed_downgrades,
 )
-from releases.rules.blockers.policy import check_import, check_policy, check_protection
+from releases.rules.blockers.policy import (
+    check_awaited_import,
+    check_import,
+    check_policy,
+    check_protection,
+)
 from releases.rules.blockers.production_floor import check_production_floor
 from releases.rules.blockers.rollbacks import check_rollback
 from releases.rules.blockers.target import check_dry_run, check_target
@@ -35,6 +40,7 @@ def find_blockers(
         *check_retirement(context),
         *check_production_floor(context),
         *check_import(context, review),
+        *check_awaited_import(context),
         *check_target(context),
         *check_dry_run(context),
         *(finding.blocker for finding in gates if not finding.is_passing),
