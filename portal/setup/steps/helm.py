@@ -158,10 +158,10 @@ def _plan_registry(state: SetupState, fields: dict[str, Any]) -> Iterator[Write]
     source = urlsplit(fields["chart_source"])
     scheme = "http" if fields["is_plain_http"] or source.scheme == "http" else "https"
     existing = find_registry(get_registries(state.project.pk), source.netloc)
-    credentials = {name: fields[name] or "" for name in ("username", "secret")}
-    if any(credentials.values()) or (fields["is_plain_http"] and source.netloc and not existing):
+    username, secret = fields["username"], fields["secret"] or ""
+    if username or secret or (fields["is_plain_http"] and source.netloc and not existing):
         url = f"{scheme}://{source.netloc}"
-        yield partial(set_oci_registry, state.project, url=url, **credentials)
+        yield partial(set_oci_registry, state.project, url=url, username=username, secret=secret)
 
 
 STEP: Final = HelmStep()
