@@ -13,6 +13,7 @@ from releases.contents.script_commits import find_script_commits
 from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.context.dry_run import DryRun, get_target_dry_run, needs_diff
 from releases.context.fact import FactGroup, fact
+from releases.context.loaders.requests_ahead import find_request_ahead
 from releases.history.additions import Addition, select_additions
 from releases.hooks import STATEMENT_TARGET, TARGET_NOT_APPLIED, TARGET_OBSTACLES
 from releases.state_history.reader import find_last_success
@@ -78,6 +79,11 @@ class TargetFacts(FactGroup):
         return select_additions(
             own, self.description, lambda: change.past.deployments, has_values=True
         )
+
+    @fact
+    def request_ahead(self) -> int | None:
+        """The number of a request that will make this one's additions outdated."""
+        return find_request_ahead(self._change)
 
     @fact
     def relocated_labels(self) -> list[VersionPair]:

@@ -96,7 +96,7 @@ class ChangeRequestEvaluation:
         awaits_dry_run = (
             dry_run is not None and dry_run.result == DryRunResult.WAITING and not codes
         )
-        awaits_target = codes == [Blocker.TARGET_UNAVAILABLE]
+        awaits_target = codes in ([Blocker.TARGET_UNAVAILABLE], [Blocker.PENDING_ADDITIONS])
         return awaits_dry_run or awaits_target or any(gate.is_pending for gate in self.gates)
 
     @property

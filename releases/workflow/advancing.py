@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final
 
-from catalog.models import User
+from catalog.models import ArtifactKind, User, UserKind
 from releases.audit_events import ReleaseEvent
 from releases.blockers.start_check import DeploymentStartCheck
-from releases.changes.queue import enqueue_deployment
+from releases.changes.queue import enqueue_deployment, enqueue_reevaluation
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import ChangeRequest
 from releases.reasons.stored import WORDING_VERSION
@@ -135,6 +135,22 @@ def _mark_approved(
         **_serialize_second_person(evaluation),
     )
     _queue_or_wait(change_request, evaluation.start, by=by)
+    _stop_asking_for_overtaken_requests(evaluation)
+
+
+def _stop_asking_for_overtaken_requests(evaluation: ChangeRequestEvaluation) -> None:
+    """A new chart or image would void the approvals of the automatic requests behind it."""
+    context = evaluation.context
+    if not any(version.artifact.kind == ArtifactKind.CHART for version in context.versions):
+        return
+    waiting = ChangeRequest.objects.filter(
+        environment=context.environment,
+        state=ChangeRequestState.AWAITING_APPROVAL,
+        requested_by__kind=UserKind.SYSTEM,
+        release__base__isnull=False,
+    )
+    for number in waiting.exclude(pk=context.change_request.pk).values_list("number", flat=True):
+        enqueue_reevaluation(number)
 
 
 def _queue_or_wait(

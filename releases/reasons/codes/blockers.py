@@ -68,6 +68,10 @@ class Blocker(ReasonCode):
         Actor.REQUESTER,
         "Submit the release again.",
     )
+    PENDING_ADDITIONS = (
+        "pending_additions",
+        "An automatic request waits for an approved one that changes the chart or an added image.",
+    )
     BELOW_FLOOR = (
         "below_floor",
         "An automatic request would deploy a model whose score is below production's floor.",

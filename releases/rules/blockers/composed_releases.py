@@ -34,6 +34,12 @@ def check_composed_release(context: ChangeContext) -> Iterator[Reason]:
 def _check_additions(context: ChangeContext, added: set[int]) -> Iterator[Reason]:
     needed = context.target.needed_additions
     if added == {item.version_id for item in needed}:
+        if number := context.target.request_ahead:
+            yield Blocker.PENDING_ADDITIONS(
+                "CR-{change_request} is about to deploy another chart or image. This request is "
+                "submitted again afterward, so it needs no approval yet.",
+                change_request=number,
+            )
         return
     if not needed and context.past.deployments.current is None:
         yield Blocker.OUTDATED_ADDITIONS(

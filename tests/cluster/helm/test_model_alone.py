@@ -120,12 +120,17 @@ def test_unchanged_image_that_was_installed_by_tag_gets_no_warning(shop, real_cl
     assert "not enforced" not in f"{request.risks} {request.dry_run}"
 
 
+@pytest.mark.reasons("pending_additions")
 def test_automatic_request_follows_an_image_that_overtakes_it(shop, chart, greeting, read):
     scenario, model = shop.scenario, release_model(shop, 1)
     image = scenario.version()
     ahead = scenario.request(chart, image)
     with transaction.atomic():
         waiting = open_automatic_request(model, scenario.staging, RequestCause(), reason="New.")
+    dry_run(waiting.number)
+    waiting.refresh_from_db()
+    assert (waiting.state, waiting.waiting_for) == ("checking", [])
+    assert f"{ahead.label} is about to deploy another chart or image" in waiting.blocking[0]
     assert renew_automatic_request(waiting.number) is None
     deploy(ahead)
     reevaluate(waiting.number, by=get_system_user())
