@@ -176,5 +176,5 @@ def _describe_choice(best: RankedVersion, count: int) -> str:
     if count == 1:
         return f"Version {number} was registered in the model registry."
     if best.score is None:
-        return f"Version {number} is the newest of {count} new versions. No scores decide between them."
+        return f"Version {number} was selected from {count} new versions."
     return f"Version {number} has the best {best.score.label} of {count} new versions."

@@ -1,5 +1,6 @@
 """Automatic change requests for the new versions of a registered model."""
 
+import shlex
 from datetime import timedelta
 from typing import Final
 
@@ -80,7 +81,13 @@ class ModelCandidate(models.Model):
     def next_step(self) -> str:
         """What the owner can do about ``skip_reason``."""
         if self.is_incompatible:
-            return "Ask an engineer to ship it in one release with the image that calls it."
+            model, number = self.version.model, self.version.number
+            reference = shlex.quote(f"{model.name}/{number}")
+            return (
+                "Ask an engineer to ship it in one release with the image that calls it. Once CI has "
+                f"built that: gatehouse ship ENVIRONMENT --version NEW_NAME --model {reference} "
+                "--reuse IMAGE=VERSION"
+            )
         return "If it should be deployed, request it on the version's page."
 
 

@@ -87,6 +87,13 @@ class PriceService:
             "--artifact image.json --report reports/tests.xml\n"
         )
 
+    def add_model(self, tag: str, model: int) -> None:
+        """Request a model with an image that the pipeline has built, as its owner's task says."""
+        self._run_as_ci(
+            f"gatehouse ship staging --version {tag}-model-{model} --model {self.model}/{model} "
+            f"--reuse orders-api={tag}\n"
+        )
+
     def _run_as_ci(self, commands: str) -> None:
         self.reader.run(
             f"cd {self.repository.path}\nexport GATEHOUSE_URL={self.company.url} "

@@ -68,15 +68,25 @@ def add_feature(service, tag, model):
     service.reader.open(service.company.url)
     service.reader.expect_text("Its signature is incompatible")
     service.check_serving(tag, model)
-    release_pair(service, "2.0.0", version)
+    service.commit_image("2.0.0", columns=WIDER)
+    service.start_pipeline()
+    service.open_request("2.0.0+", "dana")
+    assert service.predict("staging") == ("2.0.0", model)
+    service.add_model("2.0.0", version)
+    approve_pair(service, "2.0.0-model", "2.0.0", version)
 
 
-def release_pair(service, tag, model):
+def release_fix(service, tag):
+    model = service.train(columns=WIDER, bias=1_000)
     service.commit_image(tag, columns=WIDER)
     service.ship("staging", tag, model)
-    service.open_request(tag, "rita")
+    approve_pair(service, tag, tag, model)
+
+
+def approve_pair(service, release, tag, model):
+    service.open_request(release, "rita")
     assert "may be worse than the deployed version" in service.reader.page.inner_text("main")
-    service.approve(tag, "rita", "dana")
+    service.approve(release, "rita", "dana")
     service.check_serving(tag, model)
 
 
@@ -96,7 +106,7 @@ def roll_back(service, tag, model):
 
 
 def start_holiday(service):
-    """Rita consents to Alice as her delegate."""
+    """Rita consents to Alice as her delegate. The two count as one person until she returns."""
     company, reader, now = service.company, service.reader, datetime.now(UTC)
     company.sign_in("rita")
     reader.follow(f"""
@@ -107,6 +117,7 @@ def start_holiday(service):
     reader.follow(f"""
         Open <http://localhost:8123/projects/{service.slug}/absences/>.
         Enter `alice` in **Delegate**, and select **Assign delegate**.
+        **Continue without a second reviewer**: select **Continue anyway**.
     """)
     company.sign_in("rita")
     [proposal] = company.get("config-changes/?state=pending")["results"]
@@ -125,7 +136,7 @@ def test_second_month(company):
     best = run_sweep(service, "1.1.0")
     add_feature(service, "1.1.0", best)
     roll_back(service, "1.1.0", best)
-    release_pair(service, "2.0.1", service.train(columns=WIDER, bias=1_000))
+    release_fix(service, "2.0.1")
 
     start_holiday(service)
     latest = retrain(service, "2.0.1", by="alice", columns=WIDER, holdout=2)

@@ -21,7 +21,8 @@ def find_request_ahead(context: "ChangeContext") -> int | None:
         return None
     added = [row.artifact_version for row in context.items if row.source_id != base_id]
     replacements = ReleaseItem.objects.filter(
-        release=OuterRef("release"), artifact_version__artifact__in=[row.artifact_id for row in added]
+        release=OuterRef("release"),
+        artifact_version__artifact__in=[row.artifact_id for row in added],
     ).exclude(artifact_version__in=added)
     goes_first = Q(pk__lt=request.pk) | ~Q(kind=ChangeKind.PROMOTION)
     is_due = Q(not_before=None) | Q(not_before__lte=context.at)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from catalog.models import User
 from common.text_lists import join_first, join_with_and
+from releases.contents.claims import get_new_versions
 from releases.context.change import ChangeContext
 from releases.reasons import Reason, Risk
 
@@ -16,6 +17,9 @@ def find_claimed_versions(context: ChangeContext) -> Iterator[Reason]:
     names: dict[tuple[User, str], tuple[list[str], list[str]]] = {}
     for claim in context.people.get_unseen_claims([*items, *context.history.versions]):
         version = claim.version
+        is_unchanged = version in items and version not in get_new_versions(context.steps)
+        if is_unchanged and version.digest in context.past.imported_digests:
+            continue
         own, earlier = names.setdefault((claim.person, claim.method), ([], []))
         if version in items:
             own.append(

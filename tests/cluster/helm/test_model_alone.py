@@ -118,6 +118,7 @@ def test_unchanged_image_that_was_installed_by_tag_gets_no_warning(shop, real_cl
     request = deploy(shop.scenario.request(release=release_model(shop, 1)))
     assert "@sha256" not in str(read("deployment", "api")["spec"])
     assert "not enforced" not in f"{request.risks} {request.dry_run}"
+    assert "shop-chart" not in str(request.risks)
 
 
 @pytest.mark.reasons("pending_additions")
