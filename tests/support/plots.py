@@ -22,7 +22,7 @@ def build_png(shade=0, *, size=(4, 3), pixels=None, extra=b""):
 
 def store_plot(version, path="confusion_matrix.png", shade=0):
     """Store a plot without a registry."""
-    remote = RemotePlot("0", version.run_id, path, None, "", None)
+    remote = RemotePlot("0", version.run_id, path, None, "", None, path)
     plot = DownloadedPlot(remote, build_png(shade), RasterImage("png", 4, 3))
     version.refresh_from_db()
     record_model_plots(version, PlotDownload([plot]))
