@@ -43,6 +43,15 @@ def get_auto_promotion(change_request: ChangeRequest) -> AutoPromotion | None:
     return promotion
 
 
+def is_unattended(change_request: ChangeRequest) -> bool:
+    """Return whether no person or pipeline submitted it, or the request that it promotes."""
+    if not change_request.requested_by_id:  # a replay has no requester
+        return False
+    promotion = get_auto_promotion(change_request)
+    requester = promotion.initiator if promotion else change_request.requested_by
+    return requester.kind == UserKind.SYSTEM
+
+
 def get_following_environment(environment: Environment) -> Environment | None:
     """Return the next environment in the promotion order that is not retired."""
     return next(iter(_load_later_environments(environment.project_id, environment.position)), None)

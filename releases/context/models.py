@@ -12,6 +12,7 @@ from common.db.compiled_query import compiled_query, compiled_values
 from models_registry.inventory.models import InventoryModel
 from models_registry.inventory.tiers import MODEL_KINDS, find_retired, find_risk_tiers
 from models_registry.models import ModelVersion
+from releases.changes.auto_promotion import is_unattended
 from releases.contents.hosted_models import get_end_of_life
 from releases.context.fact import FactGroup, fact
 from releases.context.gate_inputs import TIME_BEFORE_ANY_EXPIRY
@@ -163,6 +164,10 @@ class ModelFacts(FactGroup):
     @fact
     def untested_combinations(self) -> list[UntestedCombination]:
         return find_untested_combinations(self._change)
+
+    @fact
+    def is_unattended(self) -> bool:
+        return is_unattended(self._change.change_request)
 
     @fact
     def missed_floors(self) -> list[MissedFloor]:

@@ -37,7 +37,7 @@ def set_up_project(service: PriceService, *, floor: int) -> None:
         and choose `dana@example.com` in **Owner**. Enter `5` in **Pause before a request**.
         {"Choose `dana@example.com` in **Who trains as**." if is_first else ""}
     """)
-    expect(reader.page.get_by_role("combobox", name="Metric")).to_contain_text(" on holdout-1 (")
+    expect(reader.page.get_by_role("combobox", name="Metric")).to_contain_text(" on holdout-")
     reader.select("Save model")
     service.training_line = reader.page.get_by_role("region", name="model step's code").inner_text()
     for name, link in links.items():

@@ -23,7 +23,7 @@ from releases.model_review.comparison.version_data import (
     is_conclusive,
     load_version_data,
 )
-from releases.models import ApprovalDecision, ChangeRequest, Evidence
+from releases.models import Approval, ApprovalDecision, ChangeKind, ChangeRequest, Evidence
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import OPEN_STATES
 
@@ -100,16 +100,31 @@ def _load(version: ArtifactVersion, request: ChangeRequest | None, at: datetime)
         [comparison], "", decided_at=decided_at, card_at=ended_at, until=at
     )
     record = InventoryModel.objects.filter(artifact=version.artifact_id).first()
-    return OpeningModel(summary, request, ended_at, _list_approvers(request, at), record)
+    return OpeningModel(summary, request, ended_at, _list_approvers(version, request, at), record)
 
 
-def _list_approvers(request: ChangeRequest | None, at: datetime) -> list[str]:
+def _list_approvers(
+    version: ArtifactVersion, request: ChangeRequest | None, at: datetime
+) -> list[str]:
+    """A rollback rests on the request that first brought the version there, so its approvers lead."""
     if request is None:
         return []
-    approvals = request.approvals.filter(
-        decision=ApprovalDecision.APPROVED, voided_at=None, given_at__lte=at
+    numbers = [request.pk]
+    if request.kind == ChangeKind.ROLLBACK:
+        earlier = request.environment.change_requests.filter(
+            release__artifact_versions=version, deployed_at__lt=request.requested_at
+        )
+        numbers += earlier.order_by("deployed_at").values_list("number", flat=True)[:1]
+    approvals = Approval.objects.filter(
+        change_request__in=numbers,
+        decision=ApprovalDecision.APPROVED,
+        voided_at=None,
+        given_at__lte=at,
     )
-    return [row.person.display_name for row in approvals.select_related("person")]
+    return [
+        f"{row.person.display_name} in CR-{row.change_request_id}"
+        for row in approvals.select_related("person")
+    ]
 
 
 def _load_data(version: ArtifactVersion, at: datetime) -> ModelVersionData:

@@ -8,10 +8,10 @@ from integrations.notifications.kind import ChangeRequestNotification, explain_r
 from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
-from releases.reasons import Effect
-from releases.reasons.codes.blockers import FLOOR_BLOCKERS
+from releases.reasons import Actor, Effect
 from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
+from releases.workflow.assignees import get_task_key
 
 SEND_DELAY: Final = timedelta(minutes=1)
 """Pipelines often submit the request before they upload its reports."""
@@ -29,10 +29,13 @@ class RequestBlockedNotification(ChangeRequestNotification):
     action = "View failed gates"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        """Also tell the owner of a model that production's floor holds back."""
-        assignees = context.request.assignees if context.request else {}
-        owners = (int(pk) for pk, task in assignees.items() if task["code"] in FLOOR_BLOCKERS)
-        return {*super().get_recipient_ids(context), *owners}
+        """Also tell the owner of a model that was requested automatically."""
+        recipients, request = set(super().get_recipient_ids(context)), context.request
+        if request is None:
+            return recipients
+        blockers = get_reasons(request, Effect.BLOCK)
+        tasks = [get_task_key(reason) for reason in blockers if reason.who == Actor.MODEL_OWNER]
+        return recipients | {int(pk) for pk, task in request.assignees.items() if task in tasks}
 
     def get_due_at(self, context: EventContext) -> datetime:
         """Delay the message, because the gates may pass shortly."""

@@ -5,9 +5,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple, Self
 
-from catalog.models import ArtifactKind, ArtifactVersion, Environment, Tier, UserKind
+from catalog.models import ArtifactKind, ArtifactVersion, Environment, Tier
 from models_registry.inventory.tiers import find_risk_tiers
-from releases.changes.auto_promotion import get_auto_promotion
+from releases.changes.auto_promotion import is_unattended
 from releases.context.gate_inputs import (
     TIME_BEFORE_ANY_EXPIRY,
     build_gate_item,
@@ -120,7 +120,7 @@ def find_missed_floors(context: "ChangeContext") -> list[MissedFloor]:
     models = [row for row in context.changed if row.artifact.kind == ArtifactKind.MODEL]
     if not models or request.kind != ChangeKind.PROMOTION or not request.is_before_deployment:
         return []
-    if context.environment.tier == Tier.PRODUCTION or not _is_unattended(context):
+    if context.environment.tier == Tier.PRODUCTION or not is_unattended(request):
         return []
     floor = ProductionFloor.load(context.environment)
     if floor.environment == context.environment:
@@ -131,12 +131,3 @@ def find_missed_floors(context: "ChangeContext") -> list[MissedFloor]:
     )
     waiting = set(in_sweeps.values_list("version__artifact_version", flat=True))
     return [miss for pk, miss in misses.items() if miss.has_failed or pk in waiting]
-
-
-def _is_unattended(context: "ChangeContext") -> bool:
-    request = context.change_request
-    if not request.requested_by_id:  # a replay has no requester
-        return False
-    promotion = get_auto_promotion(request)
-    requester = promotion.initiator if promotion else request.requested_by
-    return requester.kind == UserKind.SYSTEM

@@ -122,6 +122,7 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
     )
     changed = [line for line in comparison.parameters if line.change != "unchanged"]
     champion, scores = comparison.champion, comparison.scores
+    held_out = [line for line in comparison.metrics if line.is_held_out]
     headline = select_headline(scores)
     return ComparisonPanel(
         id=str(challenger.version.pk),
@@ -133,7 +134,7 @@ def build_comparison_panel(comparison: ModelVersionComparison, environment: str)
         description=_describe_champion(comparison, environment),
         is_compared=champion is not None and not comparison.is_same,
         champion_title="Previous" if comparison.is_past else "Champion",
-        summary=summarize_metrics(comparison.metrics),
+        summary=summarize_metrics(held_out or comparison.metrics),
         metrics=rows,
         headline=build_metric_rows(headline)[0],
         regressions=[describe_change(line, scores) for line in comparison.regressions],

@@ -1,10 +1,11 @@
 """The list of the rules that block a change request."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from releases.context.change import ChangeContext
 from releases.policy.review import ReviewProgress
-from releases.reasons import Reason
+from releases.reasons import Actor, Reason
 from releases.rules.blockers.composed_releases import check_composed_release
 from releases.rules.blockers.content import (
     check_end_of_life,
@@ -43,5 +44,14 @@ def find_blockers(
         *check_awaited_import(context),
         *check_target(context),
         *check_dry_run(context),
-        *(finding.blocker for finding in gates if not finding.is_passing),
+        *(_address(context, finding) for finding in gates if not finding.is_passing),
     )
+
+
+def _address(context: ChangeContext, finding: GateFinding) -> Reason:
+    """A model that Gatehouse requested has no requester who could act, so its owner does."""
+    blocker, models = finding.blocker, context.models
+    is_about_model = finding.item is not None and finding.item.artifact_version in models.versions
+    if is_about_model and blocker.who == Actor.REQUESTER and models.is_unattended:
+        return replace(blocker, actor=Actor.MODEL_OWNER)
+    return blocker

@@ -61,7 +61,9 @@ def test_opening_after_a_rollback_names_each_dataset_and_no_champion(db, anna, s
     _, facts, scores = opening.blocks
     facts = dict(facts["facts"])
     assert (facts["Previous"], facts["Current owner"]) == ("credit 2", "Unassigned")
-    assert facts["Approved by"] == rollback.approvals.get().person.display_name
+    assert facts["Approved by"] == ", ".join(
+        f"{row.approvals.get().person.display_name} in {row.label}" for row in (first, rollback)
+    )
     assert facts["Current risk tier"]
     assert scores["rows"][0][1:3] == ["0.95 on march (33333333)", "0.9 on holdout (11111111)"]
     assert "hampion" not in str(opening.blocks)

@@ -1,9 +1,12 @@
 """Scores that cannot be compared cost no extra step under the preset."""
 
 import pytest
+from django.core import mail
 
+from models_registry.inventory.actions.save_record import save_inventory_record
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
+from tests.integrations.notifications.helpers import advance_time, queue_all, queue_and_send
 from tests.models_registry.subscriptions.scenario import COLUMNS, TRAINING, get_risks
 
 CODES = {"missing_comparison"}
@@ -103,3 +106,16 @@ def test_keras_training_accuracy_does_not_meet_the_floor(team):
     team.writer.measure(team.writer.run(), version.mlflow_model_id, ("val_accuracy", 0.6, 0))
     team.stage(version.artifact_version, by=team.mei)
     assert "only on training data" in team.waiting.blocking[0]
+
+
+def test_owner_hears_when_production_blocks_an_automatic_request(make_team):
+    team = make_team(gates=STORED["gates"])
+    save_inventory_record(team.project, "credit", {"owner": team.ben}, by=team.admin)
+    queue_all()
+    team.train(0.9, MARCH)
+    team.pause()
+    assert "cannot be compared" in team.read_inbox(team.ben)
+    queue_and_send()
+    advance_time(minutes=2)
+    queue_and_send()
+    assert any(row.to == [team.ben.email] and "is blocked" in row.subject for row in mail.outbox)
