@@ -6,10 +6,14 @@ from typing import Any
 from django.db.models import Exists, OuterRef
 from django.utils import timezone
 
+from catalog.models import ArtifactVersion
 from models_registry.models import Finding, ModelVersion, RegisteredModel
+from releases.evidence.prompt_evaluations import PARSER_VERSION
+from releases.gates.measurements import MetricMeasurement, float_to_decimal
 from releases.model_review.comparison.version_data import load_version_data
 from releases.model_review.scores import select_scores
 from releases.model_review.status import load_version_statuses
+from releases.models import Evidence
 from releases.policy.baselines.effective import get_effective_policies
 
 
@@ -25,6 +29,8 @@ def build_version_table(
     policy = next(filter(None, reversed(policies)), None)
     imported = [row.artifact_version for row in versions if row.artifact_version]
     scores = select_scores(list(load_version_data(imported, at=timezone.now()).values()), policy)
+    if model.is_prompt:
+        scores = _load_prompt_scores(imported)
     rows = []
     for version in versions:
         pk = version.artifact_version_id or 0
@@ -33,3 +39,17 @@ def build_version_table(
             (version, scores.get(pk), [(row, own[row.pk]) for row in environments if row.pk in own])
         )
     return rows
+
+
+def _load_prompt_scores(versions: Sequence[ArtifactVersion]) -> dict[int, MetricMeasurement]:
+    """Return the first score of each version's latest evaluation that has any."""
+    reports = Evidence.objects.current().filter(
+        artifact_version__in=versions, parser_version=PARSER_VERSION
+    )
+    scores = {}
+    for pk, facts in reports.order_by("pk").values_list("artifact_version", "facts"):
+        if values := facts["values"]:
+            name = min(values)
+            value, dataset = float_to_decimal(values[name]), facts.get("dataset", "")
+            scores[pk] = MetricMeasurement(name, "", value, "MLflow evaluation", dataset=dataset)
+    return scores

@@ -16,6 +16,7 @@ from releases.evaluation.result import ChangeRequestEvaluation
 from releases.history.additions import find_additions
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan
+from releases.history.timeline import DeploymentHistory
 from releases.hooks import STATEMENT_TARGET
 from releases.models import ChangeKind, ChangeRequest, HelmValues, Release, ReleaseItem
 from releases.states import ChangeRequestState
@@ -46,7 +47,8 @@ def simulate_change_request(
     """
     check_not_archived_or_retired(environment)
     if isinstance(content, Release):
-        release = content if kind == ChangeKind.ROLLBACK else content.base or content
+        is_rollback = kind == ChangeKind.ROLLBACK
+        release = _find_restored(content, environment) if is_rollback else content.base or content
         items = load_release_items(release)
     else:
         versions = get_release_versions(environment.project, content)
@@ -71,6 +73,14 @@ def simulate_change_request(
     if kind == ChangeKind.ROLLBACK and isinstance(content, Release):
         _apply_plan(context, plan_rollback(context.past.deployments, to=release))
     return evaluate(context)
+
+
+def _find_restored(release: Release, environment: Environment) -> Release:
+    """A release that got a chart there is restored with it, as in a submission."""
+    if not Release.objects.filter(base=release, composed_for=environment).exists():
+        return release
+    plan = plan_rollback(DeploymentHistory.load(environment.pk), to=release)
+    return Release.objects.get(pk=plan.release_id) if plan and plan.release_id else release
 
 
 def simulate_rollback(

@@ -106,7 +106,7 @@ from releases.actions.set_oci_registry import set_oci_registry
 from releases.actions.validator_findings import raise_finding
 from releases.actions.waive import waive_gate
 from releases.actions.withdraw import withdraw
-from releases.models import PolicyVersion, Review
+from releases.models import ModelCandidate, PolicyVersion, Review
 from releases.models.artifact_retirement import ArtifactRetirement
 from tests import factories
 from tests.deployments.advisories import mirror as feeds
@@ -312,6 +312,7 @@ def plant_models(world):
         digest_basis="files",
         description=TEXT,
     )
+    ModelCandidate.objects.create(version=imported, skip_reason=TEXT, task_since=timezone.now())
     store_plot(imported, f"{MARKER}.png")
     imported.vouchers.create(vouched_by=imported.artifact_version.registered_by, commit=MARKER)
     imported.earlier_metrics.create(

@@ -94,6 +94,8 @@ def test_score_counts_only_for_the_version_that_was_loaded(evaluate, make_team):
     for page in (team.read(request, team.ben), team.read_prompt()):
         assert "has_word/mean 0.75" in page
     team.ship(request)
+    model = team.mlflow.model(team.name)
+    assert "has_word/mean" in team.browser(team.ben).get(f"/models/{model.pk}/", follow=True).text
     assert "no MLflow evaluation of scored-exact 2" in team.submit(number=2).blocking[0]
     assert "has_word" not in team.read_prompt(2)
     team.poll()
@@ -183,6 +185,8 @@ def test_run_under_a_members_name_is_their_report(evaluate, make_team):
     add_identity(team.ben, kind="mlflow", value="ben", by=team.admin)
     request = team.submit()
     assert request.gate_results.get(name="evaluations").manual_uploaders == [team.ben.pk]
+    codes = {risk["code"] for risk in request.risks}
+    assert ("manual_evidence" in codes, "unconfirmed_credential" in codes) == (True, False)
     with pytest.raises(SelfApproval):
         team.approve(request, team.ben)
 

@@ -115,7 +115,12 @@ class ModelStep(SetupStep):
 
 def _select_model(state: SetupState) -> RegisteredModel:
     chosen = [row for row in state.models if str(row.pk) == state.chosen_model]
-    return (chosen or state.configured_models or state.models)[0]
+    return (chosen or state.configured_models or _list_bound_models(state) or state.models)[0]
+
+
+def _list_bound_models(state: SetupState) -> list[RegisteredModel]:
+    names = {row.artifact_name for target in state.targets for row in target.get_model_bindings()}
+    return [model for model in state.models if model.artifact.name in names]
 
 
 def _plan_policies(state: SetupState, fields: dict[str, Any]) -> Iterator[Write]:

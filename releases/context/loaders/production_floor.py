@@ -19,10 +19,11 @@ from releases.gates import Gate, GateContext, GateItem, GateOutcome, evaluate_on
 from releases.gates.checks import ComparisonCheck
 from releases.gates.comparison import evaluate_comparison
 from releases.gates.comparison_results import ComparisonInputs
+from releases.gates.gate import METRICS_KIND
 from releases.gates.multi_report import select_reports
 from releases.gates.registry_metrics import RegistryMetricCheck
 from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
-from releases.models import ChangeKind, ModelCandidate, ReleaseItem
+from releases.models import ChangeKind, Evidence, ModelCandidate, ReleaseItem
 from releases.policy.baselines.effective import get_effective_policy
 from releases.policy.document import Policy
 from releases.states import GateVerdict
@@ -112,10 +113,7 @@ class ProductionFloor:
 
 
 def find_missed_floors(context: "ChangeContext") -> list[MissedFloor]:
-    """Return the models that must not reach an earlier environment unless someone asks for them.
-
-    Only a sweep waits for missing scores. Other teams may measure them in that environment.
-    """
+    """Return the models that must not reach an earlier environment unless someone asks for them."""
     request = context.change_request
     models = [row for row in context.changed if row.artifact.kind == ArtifactKind.MODEL]
     if not models or request.kind != ChangeKind.PROMOTION or not request.is_before_deployment:
@@ -125,9 +123,16 @@ def find_missed_floors(context: "ChangeContext") -> list[MissedFloor]:
     floor = ProductionFloor.load(context.environment)
     if floor.environment == context.environment:
         return []
-    misses = floor.find_misses(list(load_version_data(models, at=context.at).values()))
-    in_sweeps = ModelCandidate.objects.filter(version__artifact_version__in=misses).exclude(
-        sweep=None
+    misses = floor.find_misses(list(load_version_data(models, at=context.at).values())).values()
+    return [miss for miss in misses if miss.has_failed or _awaits_score(miss.version)]
+
+
+def _awaits_score(version: ArtifactVersion) -> bool:
+    """A team that uploads its scores may measure them in this environment, unless it runs sweeps."""
+    candidates = ModelCandidate.objects.filter(version__artifact_version=version)
+    if candidates.exclude(sweep=None).exists():
+        return True
+    reports = Evidence.objects.without_monitoring().filter(
+        kind=METRICS_KIND, artifact_version__artifact=version.artifact_id
     )
-    waiting = set(in_sweeps.values_list("version__artifact_version", flat=True))
-    return [miss for pk, miss in misses.items() if miss.has_failed or pk in waiting]
+    return not reports.exists()

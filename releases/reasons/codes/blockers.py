@@ -80,7 +80,7 @@ class Blocker(ReasonCode):
     )
     UNKNOWN_SCORE = (
         "unknown_score",
-        "The version that was selected from a sweep has no score for production's floor.",
+        "An automatic request would deploy a model that has no score for production's floor yet.",
         Actor.MODEL_OWNER,
         "Evaluate the version. To deploy it here without a score, submit it manually.",
     )

@@ -53,6 +53,12 @@ def _check_additions(context: ChangeContext, added: set[int]) -> Iterator[Reason
         versions=", ".join(newer) or "another release",
         environment=context.environment.name,
     ).with_advice(f"Submit {context.sources[0]} again to deploy it with the deployed versions.")
+    if breaking := [row for row in context.models.signature_changes if row.change.is_incompatible]:
+        yield reason.with_advice(
+            f"The signature of {breaking[0].version} is incompatible with that of the deployed "
+            f"{breaking[0].deployed}. Ship it in one release with the image that calls it."
+        )
+        return
     yield _link_resubmission(context, reason)
 
 

@@ -20,6 +20,7 @@ _ADVERSE: Final = (EvidenceOutcome.FAIL, EvidenceOutcome.ERROR)
 _HOW_TO_EVALUATE: Final = (
     "Or run mlflow.genai.evaluate with a predict_fn that calls load_prompt for this version only."
 )
+_HOW_TO_CORRECT: Final = "Correct that, and run mlflow.genai.evaluate again."
 _HOW_TO_REPEAT: Final = (
     "Fix the prompt, or repeat the run with the same data and scorers. To accept some failed rows, set "
     "quality_criteria."
@@ -75,6 +76,8 @@ class ReleaseEvaluations:
             outcome = replace(outcome.with_note(after=note), satisfied_by=_HOW_TO_REPEAT)
         if gaps := " ".join(self._list_gaps()):
             advice = f"{outcome.satisfied_by or self.gate.satisfied_by} {_HOW_TO_EVALUATE}".strip()
+            if self._has_only_inconclusive_runs:
+                advice = _HOW_TO_CORRECT
             missing = GateOutcome(GateVerdict.INCONCLUSIVE, gaps, advice)
             outcome = (
                 combine_outcomes([outcome, missing]) if self._has_problem(finding) else missing
@@ -86,6 +89,12 @@ class ReleaseEvaluations:
                 outcome=outcome, is_pending=True, code=Blocker.GATE_SOURCE_UNAVAILABLE
             )
         return finding._replace(outcome=outcome)
+
+    @property
+    def _has_only_inconclusive_runs(self) -> bool:
+        """Whether each prompt without a result has a run, whose message says what is wrong with it."""
+        runs = [self._get_imported(row) for row in self._prompts if not self._select(row)]
+        return all({row.outcome for row in rows} == {EvidenceOutcome.INCONCLUSIVE} for rows in runs)
 
     def _has_problem(self, finding: GateFinding) -> bool:
         """Whether the gate read reports that did not satisfy it, including those of the same content."""

@@ -9,6 +9,7 @@ from typing import Final
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.text_lists import join_first
 from releases.context.change import ChangeContext
+from releases.evidence.prompt_evaluations import get_evaluator_ids
 from releases.gates.comparison import format_decimal
 from releases.gates.limits import reads_any
 from releases.models import ChangeKind, Evidence
@@ -207,13 +208,21 @@ def find_manual_evidence(context: ChangeContext, gates: Sequence[GateFinding]) -
     """Passed gates are collapsed, which would otherwise hide who supplied their evidence."""
     uploaders: set[int] = set()
     issuers: set[int] = set()
+    evaluators: set[int] = set()
     for gate in gates:
         direct = {report.added_by_id for report in gate.sources}
+        named = {pk for report in gate.sources for pk in get_evaluator_ids(report)}
         uploaders |= gate.uploaders & direct
-        issuers |= gate.uploaders - direct
+        evaluators |= gate.uploaders & named
+        issuers |= gate.uploaders - direct - named
     if uploaders:
         risk = Risk.MANUAL_EVIDENCE("Gates read evidence that {users} uploaded manually.")
         yield risk.with_users(context.people.get_names(uploaders))
+    if evaluators:
+        risk = Risk.MANUAL_EVIDENCE(
+            "Gates read an MLflow evaluation that ran under the name of {users}."
+        )
+        yield risk.with_users(context.people.get_names(evaluators))
     if issuers:
         yield Risk.UNCONFIRMED_CREDENTIAL(
             "Gates read evidence from an unconfirmed credential that {users} issued."

@@ -6,6 +6,7 @@ from catalog.errors import AlreadyExists
 from deployments.actions.import_live_state import import_live_state
 from deployments.targets.connection_test import run_pending_test
 from releases.history.current_build import LabelBuilds
+from releases.simulation.dry_run import simulate_change_request
 from releases.tasks import reevaluate_project
 from tests import factories
 from tests.cluster.helm.scenario import FILES, ONE_APPROVAL
@@ -63,6 +64,10 @@ def test_rollback_by_the_original_release(shop, read):
     good, bad = scenario.version(), scenario.version()
     release = deploy(scenario.request(good)).release.base
     deploy(scenario.request(bad))
+    dry_run = simulate_change_request(
+        release, scenario.staging, kind="rollback", by=factories.admin()
+    )
+    assert dry_run.blocking == []
     deploy(shop.approve(scenario.submit(release=release, kind="rollback")))
     assert good.digest in str(read("deployment", "api")["spec"])
 

@@ -149,7 +149,7 @@ def test_version_below_the_floor_reaches_staging_only_by_request(make_team, paus
 
 def test_subscription_without_a_pause_requests_every_version(make_team):
     team = make_team(pause=None)
-    for accuracy in (0.9, None, 0.88):
+    for accuracy in (0.9, 0.86, 0.88):
         team.train(accuracy)
         team.work()
     assert (count_automatic_requests(team), team.models) == (3, ("4", "1"))
@@ -160,6 +160,20 @@ def test_subscription_without_a_pause_requests_every_version(make_team):
     assert (count_automatic_requests(team), team.models) == (4, ("5", "1"))
     with pytest.raises(InvalidInput, match="from 1 to"):
         set_model_subscription(team.model, is_active=True, pause_seconds=0, by=team.admin)
+
+
+@pytest.mark.parametrize("uploads_scores", [False, True])
+def test_version_without_a_score_waits_unless_staging_may_measure_it(make_team, uploads_scores):
+    team = make_team(pause=None)
+    if uploads_scores:
+        first = team.mlflow.version("credit", 1).artifact_version
+        team.upload(first, b'{"accuracy": 0.85}', kind="metrics")
+    version = team.train()
+    team.work()
+    assert team.models == ("2" if uploads_scores else "1", "1")
+    team.evaluate(version, 0.9)
+    team.work()
+    assert team.open_requests == awaiting(2)
 
 
 def test_retraining_waits_for_the_pin(team):
