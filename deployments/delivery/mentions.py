@@ -38,6 +38,11 @@ class Mention:
     version: str = ""
     is_claimed: bool = field(default=False, compare=False)
 
+    @property
+    def alias(self) -> str:
+        """The registry alias that it names instead of a version, if any."""
+        return self.text.rpartition("@")[2] if "@" in self.text and not self.version else ""
+
     def __str__(self) -> str:
         return f"{self.location} names {'version ' if self.text == self.version else ''}{self.text}"
 

@@ -9,7 +9,7 @@ from catalog.models import Artifact, ArtifactKind, ArtifactVersion, Environment
 from deployments.models import ModelBinding, ReferenceForm, Target
 from deployments.models.target import find_target
 from deployments.target_errors import PermanentError
-from models_registry.models import ModelVersion
+from models_registry.models import ModelVersion, RegisteredModel
 from models_registry.models.registry_kind import DEFAULT_KIND
 from releases.state_history.reader import find_deployed_models
 
@@ -65,6 +65,12 @@ def build_reference(version: ArtifactVersion, form: str = ReferenceForm.REGISTRY
             "fixed URI, or bind its version number."
         )
     return reference
+
+
+def resolve_alias(artifact: Artifact, alias: str) -> str:
+    """Return the label of the version that the alias pointed to at the last sync, if any."""
+    aliases = RegisteredModel.objects.filter(artifact=artifact).values_list("aliases", flat=True)
+    return str((aliases.first() or {}).get(alias, ""))
 
 
 def is_fixed_reference(uri: str) -> bool:

@@ -14,6 +14,7 @@ from deployments.delivery.mentions import Mention, find_mentions, get_bound_loca
 from deployments.delivery.plan import Delivery
 from deployments.delivery.references import (
     build_reference,
+    resolve_alias,
     select_models,
 )
 from deployments.delivery.settings import Location
@@ -23,6 +24,7 @@ from deployments.observation.cache import NamespaceObservation
 from deployments.observation.objects import ObservedImage
 from deployments.target_errors import PermanentError
 from releases.contents.deployed_versions import DeployedVersion
+from releases.models import ChangeRequest
 from releases.state_history.reader import (
     find_deployed_models,
     find_last_success,
@@ -107,7 +109,18 @@ def observe_models(target: Target, observation: NamespaceObservation) -> list[Ob
         for row in _select(version, mentions[name], bound.get(name, ()))
         if row.location[:2] in existing or row.location.kind == CONFIG_MAP_KIND
         if row.text or deployed[name] not in retired
+        if not _is_imported_alias(row, deployed[name])
     ]
+
+
+def _is_imported_alias(mention: Mention, deployed: DeployedVersion) -> bool:
+    """An alias that an import approved is no drift while it stays, but it shows no version either."""
+    if not mention.alias:
+        return False
+    entry = {"artifact": mention.artifact, "aliases": [mention.alias]}
+    imports = ChangeRequest.objects.filter(pk=deployed.number, imported__models__contains=[entry])
+    version = deployed.version
+    return imports.exists() and resolve_alias(version.artifact, mention.alias) == version.version
 
 
 def _select(

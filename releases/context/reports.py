@@ -25,6 +25,7 @@ from releases.evidence.earlier_builds import (
     load_release_reports,
     load_version_reports,
 )
+from releases.evidence.prompt_evaluations import was_evaluated_again
 from releases.evidence.repeated_checks import find_unrepeated, load_comparable_reports
 from releases.models import ChangeKind, ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
@@ -178,7 +179,8 @@ class ReportFacts(FactGroup):
             [row for row in reports if row.pk in own],
             [*self._included_versions, *change.versions],
         )
-        return sorted(unrepeated, key=lambda row: row.pk)
+        remaining = (row for row in unrepeated if not was_evaluated_again(row, reports))
+        return sorted(remaining, key=lambda row: row.pk)
 
     @property
     def _earlier_builds(self) -> list[ArtifactVersion]:

@@ -1,7 +1,7 @@
 """Turn a prompt's evaluation into a model test report (docs/reference/prompt-evaluations.md)."""
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from common.canonical import Json
@@ -87,6 +87,19 @@ def is_superseded(earlier: Evidence, later: Evidence) -> bool:
         and old["scorers"] == new["scorers"]
         and all(set(old[part]) <= set(new[part]) for part in ("scores", "criteria"))
     )
+
+
+def was_evaluated_again(report: Evidence, others: Iterable[Evidence]) -> bool:
+    """Return whether a later version of its prompt had the same test. Each run has a name of its own."""
+    version = report.artifact_version
+    if version is None or not is_imported_evaluation(report):
+        return False
+    for other in filter(is_imported_evaluation, others):
+        later = other.artifact_version
+        is_later = later and later.artifact_id == version.artifact_id and later.pk > version.pk
+        if is_later and is_superseded(report, other):
+            return True
+    return False
 
 
 def _describe_several(links: set[PromptLink]) -> str:

@@ -137,11 +137,11 @@ def edit(name, temperature=""):
         mlflow.genai.delete_prompt_model_config(f"{PREFIX}-{name}", 1)
 
 
-def run(name, data="easy", threshold="", user="job"):
-    """Evaluate the first version. On the hard data, it scores 0.75."""
+def run(name, data="easy", threshold="", user="job", number="1"):
+    """Evaluate a version. On the hard data, it scores 0.75."""
     options = {"quality_criteria": f"has_word >= {threshold}"} if threshold.strip("-") else {}
     with mlflow.start_run(tags={"mlflow.user": user}):
-        predict = answer_with(f"prompts:/{PREFIX}-{name}/1")
+        predict = answer_with(f"prompts:/{PREFIX}-{name}/{number}")
         score(predict, data=EASY if data == "easy" else DATA, **options)
 
 

@@ -216,3 +216,14 @@ def test_outage_is_named(evaluate, make_team):
     team = make_team("outage")
     Registry.objects.update(tracking_url=f"http://127.0.0.1:{free_port()}")
     assert "could not be read from MLflow" in team.submit().blocking[0]
+
+
+@pytest.mark.parametrize("data", ["hard", "easy"])
+def test_failure_of_an_abandoned_version_ends_with_the_same_test(evaluate, make_team, data):
+    name = f"fixed-{data}"
+    evaluate(f"register {name} 3", f"run {name} easy - job 1", f"run {name} hard - job 2")
+    evaluate(f"run {name} {data} 0.7 job 3")
+    team = make_team(name)
+    team.ship(team.submit())
+    codes = {risk["code"] for risk in team.submit(number=3).risks}
+    assert ("unrepeated_check" in codes) is (data == "easy")

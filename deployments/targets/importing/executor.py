@@ -64,8 +64,11 @@ class ImportExecutor(Executor):
         compared = {entry["artifact"] for entry in containers if get_key(entry) in running}
         artifacts = (imported["source"] or {}).get("artifacts", ())
         compared |= {entry["name"] for entry in artifacts if entry["kind"] != ArtifactKind.IMAGE}
-        compared |= {entry["artifact"] for entry in imported.get("models", ())}
-        names = {entry["artifact"] for entry in containers} | {entry["name"] for entry in artifacts}
+        models = imported.get("models", ())
+        # A pod may have loaded an alias before it last moved.
+        compared |= {entry["artifact"] for entry in models if "aliases" not in entry}
+        names = {entry["artifact"] for entry in (*containers, *models)}
+        names |= {entry["name"] for entry in artifacts}
         summary = "The live state was imported without changes to the cluster"
         for step in work.open(StepType.VERIFY):
             work.done(

@@ -16,6 +16,8 @@ from releases.reasons import Blocker, Effect
 from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 
+_MAX_SKIPPED: Final = 5
+
 
 class ImportStep(SetupStep):
     """Follows the team and the model, because an import is a change request under their policy."""
@@ -39,6 +41,8 @@ class ImportStep(SetupStep):
         messages, links = [], []
         for request in state.imports.values():
             name = request.environment.name
+            skipped = (request.imported or {}).get("skipped", ())
+            messages += [f"Not imported in {name}: {text}" for text in skipped[:_MAX_SKIPPED]]
             if request.state == ChangeRequestState.DEPLOYED:
                 messages.append(f"{name}: imported in {request.label}.")
                 continue

@@ -16,6 +16,7 @@ from portal.setup.bindings import (
 from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
 from releases.changes.list_rows import get_change_request_url
+from releases.models import ModelSubscription
 
 
 class BindingsForm(forms.Form):
@@ -83,8 +84,12 @@ class FirstReleaseStep(SetupStep):
 
 def _describe_wait(state: SetupState, *, has_release: bool) -> StepProgress:
     """Say what opens the first change request."""
-    subscriptions = (model.subscription for model in state.configured_models)
-    if any(row.is_active and not row.skip_reason for row in subscriptions):
+    subscriptions = [model.subscription for model in state.configured_models]
+    selecting = [row for row in subscriptions if row.is_active and not row.skip_reason]
+    has_new_version = ModelSubscription.objects.pending().filter(
+        pk__in=[row.pk for row in selecting]
+    )
+    if any(row.reconsider_at for row in selecting) or has_new_version.exists():
         return StepProgress(messages=["Requesting the newest model version…"], is_pending=True)
     if state.imports and not (state.has_builds or has_release):
         message = "Waiting for a new model version or the first build."

@@ -2,12 +2,13 @@
 
 from catalog.actions.add_identity import add_identity
 from deployments.actions.import_live_state import import_live_state
+from models_registry.models import RegisteredModel
 from releases.actions.activate_policy import activate_policy
 from releases.actions.withdraw import withdraw
 from releases.policy_presets import get_policy_presets
 from tests import factories
-from tests.deployments.delivery.scenario import set_variables
-from tests.deployments.targets.watched import read, start
+from tests.deployments.delivery.scenario import observe, set_variables
+from tests.deployments.targets.watched import read, start, submit_import
 from tests.releases.approvals.duties.helpers import approve_as
 
 
@@ -45,3 +46,23 @@ def test_trainer_approves_the_image_that_the_engineer_imported(service, api):
     request = approve_as(submit(alice), dana, rita)
     assert request.state == "queued"
     service.finish(request)
+
+
+def test_alias_is_imported_as_its_version_and_can_be_restored(service, api):
+    scenario = service.scenario
+    RegisteredModel.objects.update(aliases={"champion": 1})
+    start(api, "api")
+    set_variables(api, MODEL_URI="models:/churn@champion")
+    target = scenario.on_cluster(api.url)
+    service.bind()
+    imported = service.finish(submit_import(scenario, target))
+    assert (service.get_statuses(), observe()) == ({"1": "not_compared"}, [])
+
+    RegisteredModel.objects.update(aliases={"champion": 3})
+    [finding] = observe()
+    assert "names models:/churn@champion" in finding.sentence
+
+    service.deploy(service.model(2))
+    rollback = scenario.submit(release=imported.release, kind="rollback")
+    service.finish(rollback if rollback.state == "queued" else approve_as(rollback, "rashid"))
+    assert (service.get_statuses(), observe()) == ({"1": "compared"}, [])
