@@ -150,7 +150,7 @@ class ModelVersionPage(Page):
     def version(self) -> ModelVersion:
         visible = ModelVersion.objects.visible_to(self.caller)
         related = visible.select_related(
-            "model__registry__project", "model__artifact", "artifact_version"
+            "model__registry__project", "model__artifact", "artifact_version", "candidate"
         )
         return get_object_or_404(related, pk=self.kwargs["pk"])
 

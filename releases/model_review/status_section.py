@@ -55,7 +55,10 @@ def status_section(version: ModelVersion, caller: User) -> ModelVersionSection:
             )
             for row in environments
         ]
-    context = {"version": version, "rows": rows, "next": _find_next_step(rows)}
+    candidate = getattr(version, "candidate", None)
+    skipped = candidate if candidate and candidate.task_since else None
+    next_step = None if skipped and skipped.is_incompatible else _find_next_step(rows)
+    context = {"version": version, "rows": rows, "next": next_step, "skipped": skipped}
     return ModelVersionSection("releases/model_status.html", context, is_leading=True)
 
 

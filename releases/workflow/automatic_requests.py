@@ -13,7 +13,7 @@ from releases.models import (
     ReleaseItem,
 )
 from releases.reasons import Effect
-from releases.reasons.codes.blockers import FLOOR_BLOCKERS
+from releases.reasons.codes.blockers import AUTOMATIC_ONLY_BLOCKERS
 from releases.reasons.stored import get_reasons
 from releases.states import (
     REEVALUATED_STATES,
@@ -33,7 +33,7 @@ def supersede_automatic_requests(
 def supersede_same_automatic_request(
     unsaved: ChangeRequest, versions: Sequence[ArtifactVersion], *, by: User
 ) -> None:
-    """Make room if the submission adds values or a commit, or overrules production's floor."""
+    """Make room if the submission adds values or a commit, or if only automatic requests are blocked."""
     if by.kind == UserKind.SYSTEM:
         return
     for request in lock_requests(
@@ -41,7 +41,7 @@ def supersede_same_automatic_request(
     ):
         codes = {reason.code for reason in get_reasons(request, Effect.BLOCK)}
         has_settings = unsaved.helm_values_id or unsaved.commit not in {"", request.commit}
-        if has_settings or codes & FLOOR_BLOCKERS:
+        if has_settings or codes & AUTOMATIC_ONLY_BLOCKERS:
             unsaved.ticket = unsaved.ticket or request.ticket
             supersede(request, "a request that someone submitted for its release", by=by)
 

@@ -78,6 +78,12 @@ class Blocker(ReasonCode):
         Actor.MODEL_OWNER,
         "Train a better version. To try this one here anyway, submit it manually.",
     )
+    INCOMPATIBLE_SIGNATURE = (
+        "incompatible_signature",
+        "An automatic request would deploy a model that the deployed code may not be able to call.",
+        Actor.MODEL_OWNER,
+        "Ask an engineer to ship it in one release with the image that calls it.",
+    )
     UNKNOWN_SCORE = (
         "unknown_score",
         "An automatic request would deploy a model that has no score for production's floor yet.",
@@ -170,5 +176,7 @@ RETRIED_BLOCKERS: Final = frozenset({Blocker.TARGET_UNAVAILABLE, Blocker.GATE_SO
 """These block so that a gate can be waived, but a pipeline keeps waiting for them."""
 
 
-FLOOR_BLOCKERS: Final = frozenset({Blocker.BELOW_FLOOR, Blocker.UNKNOWN_SCORE})
+AUTOMATIC_ONLY_BLOCKERS: Final = frozenset(
+    {Blocker.BELOW_FLOOR, Blocker.INCOMPATIBLE_SIGNATURE, Blocker.UNKNOWN_SCORE}
+)
 """These stop only automatic requests."""

@@ -6,6 +6,7 @@ from dataclasses import replace
 from releases.context.change import ChangeContext
 from releases.policy.review import ReviewProgress
 from releases.reasons import Actor, Reason
+from releases.rules.blockers.automatic_models import check_production_floor, check_signatures
 from releases.rules.blockers.composed_releases import check_composed_release
 from releases.rules.blockers.content import (
     check_end_of_life,
@@ -20,7 +21,6 @@ from releases.rules.blockers.policy import (
     check_policy,
     check_protection,
 )
-from releases.rules.blockers.production_floor import check_production_floor
 from releases.rules.blockers.rollbacks import check_rollback
 from releases.rules.blockers.target import check_dry_run, check_target
 from releases.rules.gates.gate_finding import GateFinding
@@ -40,6 +40,7 @@ def find_blockers(
         *(list(check_composed_release(context)) or check_unreviewed_downgrades(context, review)),
         *check_retirement(context),
         *check_production_floor(context),
+        *check_signatures(context),
         *check_import(context, review),
         *check_awaited_import(context),
         *check_target(context),

@@ -6,6 +6,7 @@ from django.core import mail
 from catalog.actions.deactivate_user import deactivate_user
 from releases.actions.release_version import release_version
 from releases.actions.submit import submit
+from releases.actions.unpin import unpin_environment
 from releases.models import AutoPromotion, ChangeRequest
 from tests import factories
 from tests.integrations.notifications.helpers import queue_all, queue_and_send
@@ -25,6 +26,7 @@ def test_incompatible_version_is_a_task_until_it_ships_with_its_image(make_team,
     team.pause()
     assert (team.open_requests, team.models) == ([], ("1", "1"))
     assert "added debt (double)" in team.read_inbox(team.mei)
+    assert "--model credit/2" in team.browser(team.ann).get(f"/model-versions/{version.pk}/").text
     assert TASK not in team.read_inbox(team.ann)
     assert TASK not in team.read_inbox(
         factories.member("zoe", factories.project("other"), "release-manager")
@@ -71,6 +73,7 @@ def test_sweep_requests_its_best_compatible_version(team):
     assert team.read(team.waiting, team.rita).count("Incompatible signature") == 2
 
 
+@pytest.mark.reasons("incompatible_signature")
 def test_promotion_stops_if_production_was_rolled_back_meanwhile(team):
     first = ChangeRequest.objects.get(environment=team.production)
     team.stage(team.train(0.9, columns=WIDER).artifact_version, team.build("ben"))
@@ -80,8 +83,21 @@ def test_promotion_stops_if_production_was_rolled_back_meanwhile(team):
     team.roll_back(first, by=team.ann)
     team.work()
     assert team.models == ("3", "1")
-    assert get_risks(team.waiting)["incompatible_model"]["severity"] == "serious"
-    assert [rule["name"] for rule in team.waiting.rules] == ["model-review", "engineering"]
+    assert (team.waiting.state, TASK in team.read_inbox(team.mei)) == ("blocked", True)
+
+
+def test_waiting_request_stops_if_staging_was_rolled_back_meanwhile(team):
+    first = ChangeRequest.objects.get(environment=team.staging)
+    team.stage(team.train(0.9, columns=WIDER).artifact_version, team.build("ben"))
+    team.approve_all()
+    version = team.train(columns=WIDER)
+    team.pause()
+    submit(first.release, team.staging, kind="rollback", reason="Errors.", by=team.ann)
+    team.work()
+    unpin_environment(team.staging, reason="Fixed.", by=team.ann)
+    team.evaluate(version, 0.91)
+    team.work()
+    assert (team.open_requests, team.models) == ([("staging", "credit 3", "blocked")], ("1", "2"))
 
 
 def test_automatic_promotion_never_takes_an_incompatible_model_alone(team):
