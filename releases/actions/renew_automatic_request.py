@@ -12,6 +12,7 @@ from releases.changes.locking import lock_change_request
 from releases.history.superseding import find_superseding_request
 from releases.models import ChangeRequest
 from releases.reasons import Blocker, Effect
+from releases.reasons.codes.blockers import AUTOMATIC_ONLY_BLOCKERS
 from releases.reasons.stored import get_reasons
 from releases.states import ChangeRequestState
 from releases.workflow.automatic_requests import supersede_requests
@@ -48,4 +49,6 @@ def _is_outdated(request: ChangeRequest) -> bool:
     if request.requested_by.kind != UserKind.SYSTEM or request.state != ChangeRequestState.BLOCKED:
         return False
     codes = {reason.code for reason in get_reasons(request, Effect.BLOCK)}
+    if codes & AUTOMATIC_ONLY_BLOCKERS:  # its successor would be blocked too
+        return False
     return Blocker.OUTDATED_ADDITIONS in codes and not hasattr(request, "train_member")

@@ -115,7 +115,7 @@ class SubscribedTeam(Team):
     def approve_all(self) -> list[str]:
         """Give production's request the approvals that it asks for, and return who gave them."""
         request, names = self.waiting, []
-        for user in (self.rita, self.ann, self.ben):
+        for user in (self.rita, self.ann, self.ben, self.mei):
             if user.pk in request.waiting_for:
                 self.approve(request, user)
                 names.append(user.username)

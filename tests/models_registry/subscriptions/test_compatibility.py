@@ -118,11 +118,12 @@ def test_automatic_promotion_never_takes_an_incompatible_model_alone(team):
 @pytest.mark.reasons("incompatible_model")
 @pytest.mark.parametrize(
     ("requester", "has_image", "approvers"),
-    [("mei", True, ["rita", "ann"]), ("ann", True, ["rita", "ann"]), ("mei", False, ["rita"])],
+    [("mei", True, ["rita", "ann"]), ("ann", True, ["rita", "mei"]), ("mei", False, ["rita"])],
 )
 def test_model_without_its_image_is_a_serious_risk(make_team, requester, has_image, approvers):
     team = make_team(has_image=has_image)
-    deactivate_user(team.ben, by=team.admin)  # one engineer is enough
+    team.add_member("mei", "developer")  # as the wizard sets up a team of three
+    deactivate_user(team.ben, by=team.admin)
     version = team.train(0.9, columns=WIDER)
     team.stage(version.artifact_version, by=getattr(team, requester))
     risk = get_risks(team.waiting)["incompatible_model"]
