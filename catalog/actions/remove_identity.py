@@ -9,7 +9,7 @@ from catalog.db.locking import lock_row
 from catalog.errors import Conflict
 from catalog.models import Identity, IdentityKind, User, UserKind
 from catalog.permissions import GlobalPermission, require_global_permission
-from catalog.protection.access import review_identity_removal
+from catalog.protection.identities import review_identity_removal
 from catalog.protection.review import reviewed_action
 from common.governance import Safeguard, governed
 

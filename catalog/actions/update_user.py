@@ -10,7 +10,7 @@ from catalog.db.validation import apply_changes, reject_duplicates
 from catalog.errors import InvalidInput
 from catalog.models import Identity, IdentityKind, User
 from catalog.permissions import GlobalPermission, require_global_permission
-from catalog.protection.access import review_identity_addition
+from catalog.protection.identities import review_identity_addition
 from catalog.protection.review import reviewed_action
 from common.governance import Safeguard, governed
 

@@ -6,7 +6,6 @@ from typing import NamedTuple
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion
-from models_registry.display.metric_names import is_cross_validation_score, is_training_metric
 from models_registry.models import RegisteredModel
 from portal.setup.state import SetupState
 from releases.gates.measurements import MetricMeasurement, MetricMeasurementSet
@@ -24,7 +23,7 @@ class CurrentScores(NamedTuple):
     def describe(self, metric: str) -> str:
         """Return the metric with its score. One from training data would suggest too strict a floor."""
         rows = self.measures.get((metric, ""))
-        held_out = [row for row in rows if row.value is not None and _is_held_out(row)]
+        held_out = [row for row in rows if row.value is not None and row.is_held_out]
         if held_out:
             return f"{metric}: {', '.join(dict.fromkeys(map(_format_score, held_out)))}"
         return f"{metric} (training data only)" if rows else metric
@@ -56,11 +55,6 @@ def _find_running_version(state: SetupState, model: RegisteredModel) -> tuple[st
             if row["artifact"] == model.artifact.name and row["version"]:
                 return row["version"], environment.name
     return "", ""
-
-
-def _is_held_out(row: MetricMeasurement) -> bool:
-    is_training = row.is_on_training_data or is_training_metric(row.metric)
-    return is_cross_validation_score(row.metric) or not is_training
 
 
 def _format_score(row: MetricMeasurement) -> str:

@@ -1,6 +1,6 @@
 """Submit a change request to deploy a release to an environment."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -8,23 +8,18 @@ from django.db import transaction
 from django.db.models import QuerySet
 from django.utils import timezone
 
-from audit.recording.record import record
 from catalog.db.validation import check_fields
 from catalog.errors import InvalidInput
-from catalog.models import ArtifactKind, Environment, User, UserKind
+from catalog.models import Environment, User, UserKind
 from catalog.permissions import Permission, require_permission
 from common.db.compiled_query import compiled_query
 from common.governance import Safeguard, governed
-from models_registry.models import ModelVersion
-from models_registry.sync.metric_updates import schedule_metric_refresh
 from releases.actions.composed_releases import complete_release, get_or_compose_rollback
-from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.changes.lock_waiters import mark_as_urgent
 from releases.contents.deploy_commit import choose_deploy_commit, get_deploy_commit
 from releases.contents.values import store_values
 from releases.contents.values_history import clean_values_source
-from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext, load_release_items
 from releases.evaluation.evaluator import evaluate
 from releases.history import DeploymentHistory
@@ -49,11 +44,9 @@ from releases.quarantine.lookup import (
 from releases.rules.blockers.rollbacks import check_rollback
 from releases.states import (
     PIPELINE_EXECUTOR,
-    ChangeRequestState,
 )
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.automatic_requests import (
-    supersede_automatic_requests,
     supersede_same_automatic_request,
 )
 from releases.workflow.default_reason import build_default_reason
@@ -67,11 +60,10 @@ from releases.workflow.duplicate_requests import (
 from releases.workflow.inheritance import inherit_ticket_and_start
 from releases.workflow.replaced_requests import (
     supersede_blocked_promotion,
-    supersede_earlier_builds,
     supersede_open_promotion,
     supersede_outdated_additions,
 )
-from releases.workflow.skipped_models import close_tasks
+from releases.workflow.submission import end_obsolete_work, record_submission, refresh_model_metrics
 
 
 @governed(Safeguard.AUTHOR_RESPONSIBLE)
@@ -180,40 +172,13 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     if promotion is not None:
         promotion.change_request = change_request
         promotion.save()
-    _record_submission(change_request, promotion, predecessors)
-    _take_over(context, by=by)
+    record_submission(change_request, promotion, predecessors)
+    end_obsolete_work(context, by=by)
     context.at = timezone.now()
     apply_evaluation(change_request, by=by, why="it was submitted", evaluation=evaluate(context))
     supersede_outdated_additions(change_request, by=by)
-    _refresh_model_metrics(context.steps)
+    refresh_model_metrics(context.steps)
     return change_request
-
-
-def _record_submission(
-    request: ChangeRequest, promotion: AutoPromotion | None, predecessors: Sequence[int]
-) -> None:
-    origin: dict[str, Any] = {"promoted_from": promotion.source_id} if promotion else {}
-    origin |= {"inherits_from": predecessors} if predecessors else {}
-    record(
-        ReleaseEvent.SUBMITTED,
-        subject=request,
-        by=request.requested_by,
-        private={"reason": request.reason},
-        after=str(ChangeRequestState.SUBMITTED),
-        kind=request.kind,
-        **({"incident": request.incident} if request.incident else {}),
-        **origin,
-        release=request.release.version,
-        content_digest=request.release.content_digest,
-        environment=request.environment.name,
-    )
-
-
-def _take_over(context: ChangeContext, *, by: User) -> None:
-    """End the requests and tasks that the new request makes obsolete."""
-    supersede_earlier_builds(context.change_request, by=by)
-    supersede_automatic_requests(context.change_request, context.versions, by=by)
-    close_tasks(context.versions, is_automatic=by.kind == UserKind.SYSTEM)
 
 
 def _get_plan(content: Release | RollbackPlan, environment: Environment) -> RollbackPlan | None:
@@ -252,18 +217,6 @@ def _resolve_release(
         check_base_not_deployed(base, environment)
     composed = complete_release(base, versions, additions, environment)
     return composed, load_release_items(composed)
-
-
-def _refresh_model_metrics(steps: Sequence[VersionChange]) -> None:
-    """Queue a read of the requested models and prompts, and of their champions."""
-    versions = [
-        version.pk
-        for step in steps
-        if step.to.artifact.kind in {ArtifactKind.MODEL, ArtifactKind.PROMPT}
-        for version in (step.to, *(deployed.version for deployed in step.present))
-    ]
-    if versions:
-        schedule_metric_refresh(ModelVersion.objects.filter(artifact_version__in=versions))
 
 
 @compiled_query("project")

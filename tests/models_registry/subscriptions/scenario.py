@@ -18,6 +18,7 @@ from releases.actions.activate_policy import activate_policy
 from releases.actions.create_release import create_release
 from releases.actions.model_subscriptions import set_model_subscription
 from releases.actions.submit import submit
+from releases.changes.list_rows import is_listed
 from releases.models import ChangeRequest, ModelSubscription
 from releases.state_history.reader import find_current_items
 from releases.tasks import sweep
@@ -113,11 +114,12 @@ class SubscribedTeam(Team):
             submit_manual_result(deployment.pk, result="succeeded", comment="Done.", by=self.ann)
 
     def approve_all(self) -> list[str]:
-        """Give production's request the approvals that it asks for, and return who gave them."""
+        """Give production's request the decisions that it asks for, and return who gave them."""
         request, names = self.waiting, []
         for user in (self.rita, self.ann, self.ben, self.mei):
             if user.pk in request.waiting_for:
-                self.approve(request, user)
+                can_only_endorse = is_listed(request.rules, "can_confirm", user)
+                (self.endorse if can_only_endorse else self.approve)(request, user)
                 names.append(user.username)
         self.work()
         return names

@@ -118,7 +118,11 @@ def test_automatic_promotion_never_takes_an_incompatible_model_alone(team):
 @pytest.mark.reasons("incompatible_model")
 @pytest.mark.parametrize(
     ("requester", "has_image", "approvers"),
-    [("mei", True, ["rita", "ann"]), ("ann", True, ["rita", "mei"]), ("mei", False, ["rita"])],
+    [
+        ("mei", True, ["rita", "ann"]),
+        ("ann", True, ["rita", "ann", "mei"]),
+        ("mei", False, ["rita"]),
+    ],
 )
 def test_model_without_its_image_is_a_serious_risk(make_team, requester, has_image, approvers):
     team = make_team(has_image=has_image)

@@ -15,7 +15,10 @@ def test_pages_of_a_sweep_fit_a_phone(team, signed_in, live_server):
     wider = team.train(0.95, columns=(*COLUMNS, "debt"))
     team.pause()
     request = f"/change-requests/{team.waiting.label}/"
-    pages = {"rita": ["/", request, f"{request}?tab=changes"], "mei": ["/", f"/models/{team.model.pk}/", f"/model-versions/{wider.pk}/"]}
+    pages = {
+        "rita": ["/", request, f"{request}?tab=changes"],
+        "mei": ["/", f"/models/{team.model.pk}/", f"/model-versions/{wider.pk}/"],
+    }
     for name, paths in pages.items():
         page = signed_in(name)
         page.set_viewport_size({"width": 390, "height": 800})
