@@ -33,8 +33,8 @@ class Sweep(NamedTuple):
 
 def list_sweeps(detail: ChangeRequestDetail) -> Iterator[Sweep]:
     """Runs no query unless the release has a model."""
-    for version in detail.context.changed:
-        if version.artifact.kind != ArtifactKind.MODEL:
+    for version in detail.context.versions:
+        if version.artifact.kind != ArtifactKind.MODEL or version not in detail.context.changed:
             continue
         own = ModelCandidate.objects.filter(version__artifact_version=version)
         members = ModelVersion.objects.filter(

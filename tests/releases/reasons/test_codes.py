@@ -13,7 +13,7 @@ from releases.reasons.codes.blockers import RETRIED_BLOCKERS
 ROOT = Path(__file__).parents[3]
 END_WITHOUT_ACTION = {
     *RETRIED_BLOCKERS, Blocker.GATE_PENDING, Blocker.LEGACY_BLOCKER, Wait.REGISTRY_UNAVAILABLE,
-    Wait.QUEUED_BEHIND, Wait.EVALUATING, Wait.LEGACY_WAIT,
+    Wait.QUEUED_BEHIND, Wait.EVALUATING, Wait.LEGACY_WAIT, Blocker.PENDING_ADDITIONS,
 }  # fmt: skip
 
 
