@@ -156,6 +156,7 @@ def _register(
 
 
 def _get_release(environment: Environment, versions: list[ArtifactVersion], by: User) -> Release:
+    """The CLI recognizes an import by the prefix of its release's version."""
     digest = compute_content_digest(versions)
     releases = Release.objects.filter(
         project=environment.project_id, content_digest=digest, composed_for=None

@@ -82,6 +82,7 @@ def select_release_items(
     by_name = list_current_artifacts(client, version)
     reused = dict(entry.partition("=")[::2] for entry in args.reuse)
     drop_unnamed_models(client, by_name, version, args)
+    drop_imported_charts(client, by_name, args)
     for name, label in reused.items():
         if resolve_artifact_name(name, by_name) not in by_name:
             item = (
@@ -116,6 +117,35 @@ def drop_unnamed_models(
         if not by_name:
             raise CommandError(EXIT_USAGE, f"Several models have a version {version}: {hint}")
         client.console.warn(f"Not included, although they have a version {version}: {hint}")
+
+
+def drop_imported_charts(
+    client: ApiClient, by_name: dict[str, dict[str, Any]], args: argparse.Namespace
+) -> None:
+    """Leave out a chart that an import registered, whose version only happens to be the release's."""
+    if args.artifact or len(by_name) == 1:
+        return
+    named = {*args.expect, *(entry.partition("=")[0] for entry in args.reuse)}
+    for name, item in list(by_name.items()):
+        if item["kind"] != "chart" or item["source"]["commit"] or name in named:
+            continue
+        if is_imported(client, item):
+            del by_name[name]
+            client.console.warn(
+                f"Not included: {name} {item['version']}, which was imported from a cluster. To "
+                f"include it, add --reuse {name}={item['version']}."
+            )
+
+
+def is_imported(client: ApiClient, item: Mapping[str, Any]) -> bool:
+    """Return whether an import of the live state contains the artifact version."""
+    for release in client.paginate(f"{client.project_path}releases/"):
+        if not release["version"].startswith("imported-"):
+            continue
+        items = client.get(f"releases/{release['id']}/")["items"]
+        if any(row["digest"] == item["digest"] for row in items):
+            return True
+    return False
 
 
 def find_unchanged_version(client: ApiClient, name: str) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""``ship`` and ``release`` with models from a registry, as a data scientist without a Git checkout."""
+"""``ship`` and ``release`` with imported models and charts, as a data scientist without a Git checkout."""
 
 import subprocess
 import sys
@@ -8,6 +8,7 @@ import pytest
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.models import Hint
+from releases.actions.create_release import create_release
 from releases.models import ChangeRequest, Evidence, Release
 from tests import factories
 from tests.deployments.executors.gitops.scenario import turn
@@ -203,3 +204,22 @@ def test_check_evaluates_a_model_without_creating_a_release(run):
     assert "Dry run" in run("check", "staging", "--model", f"{NAME}/2")[1]
     assert run("check", "staging", "--model", "fraud/9")[0] == 2
     assert not Release.objects.exists()
+
+
+def test_release_includes_an_imported_chart_only_if_it_is_named(run, environments):
+    def release(label, *options, imported=True):
+        chart = environments.version("shop-chart", label, kind="chart", commit="")
+        environments.version("api", label)
+        if imported:
+            create_release(
+                environments.project, version=f"imported-{label}", artifact_versions=[chart.pk],
+                by=factories.admin(),
+            )  # fmt: skip
+        code, output = run("release", "--version", label, *options)
+        assert code == 0, output
+        return Release.objects.get(version=label).items.count(), "Not included" in output
+
+    assert release("1.1.0") == (1, True)
+    assert release("1.2.0", "--reuse", "shop-chart=1.2.0") == (2, False)
+    assert release("1.3.0", "--expect", "shop-chart") == (2, False)
+    assert release("1.4.0", imported=False) == (2, False)
