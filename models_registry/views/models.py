@@ -217,7 +217,7 @@ def build_registry_context(
     """Return the aliases, versions, findings and retraining requests for the model's page."""
     permissions = get_project_permissions(model.registry.project, user)
     retraining = build_retraining_summary(model, permissions)
-    versions = model.versions.select_related("artifact_version").defer(
+    versions = model.versions.select_related("artifact_version__artifact").defer(
         "run_tags", "parameters", "metrics", "datasets", "files", "flavours", "signature"
     )
     page = paginate(versions, request, key="number", descending=True, size=PAGE_SIZE)
