@@ -3124,7 +3124,10 @@ def drop_imported_charts(
 
 def is_imported(client: ApiClient, item: Mapping[str, Any]) -> bool:
     """Return whether an import of the live state contains the artifact version."""
+    registered_at = parse_server_time(item["registered_at"])
     for release in client.paginate(f"{client.project_path}releases/"):
+        if parse_server_time(release["sealed_at"]) < registered_at:  # newest first
+            break
         if not release["version"].startswith("imported-"):
             continue
         items = client.get(f"releases/{release['id']}/")["items"]

@@ -6,7 +6,7 @@ from typing import Any
 from django.db.models import Exists, OuterRef
 from django.utils import timezone
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactVersion, Environment
 from models_registry.models import Finding, ModelVersion, RegisteredModel
 from releases.evidence.prompt_evaluations import PARSER_VERSION
 from releases.gates.measurements import MetricMeasurement, float_to_decimal
@@ -25,12 +25,11 @@ def build_version_table(
     in_use = model.registry.project.environments.in_use()
     environments = list(in_use.annotate(has_drift=Exists(drift)).order_by("position"))
     statuses = load_version_statuses(model.artifact_id, environments)
-    policies = [row.policy for row in get_effective_policies(environments).values()]
-    policy = next(filter(None, reversed(policies)), None)
     imported = [row.artifact_version for row in versions if row.artifact_version]
-    scores = select_scores(list(load_version_data(imported, at=timezone.now()).values()), policy)
     if model.is_prompt:
         scores = _load_prompt_scores(imported)
+    else:
+        scores = _load_model_scores(imported, environments)
     rows = []
     for version in versions:
         pk = version.artifact_version_id or 0
@@ -39,6 +38,14 @@ def build_version_table(
             (version, scores.get(pk), [(row, own[row.pk]) for row in environments if row.pk in own])
         )
     return rows
+
+
+def _load_model_scores(
+    versions: Sequence[ArtifactVersion], environments: Sequence[Environment]
+) -> dict[int, MetricMeasurement]:
+    policies = [row.policy for row in get_effective_policies(environments).values()]
+    policy = next(filter(None, reversed(policies)), None)
+    return select_scores(list(load_version_data(versions, at=timezone.now()).values()), policy)
 
 
 def _load_prompt_scores(versions: Sequence[ArtifactVersion]) -> dict[int, MetricMeasurement]:

@@ -10,19 +10,10 @@ from models_registry.sync.metric_updates import schedule_metric_refresh
 from releases.audit_events import ReleaseEvent
 from releases.contents.version_changes import VersionChange
 from releases.context.change import ChangeContext
-from releases.models import (
-    AutoPromotion,
-    ChangeRequest,
-)
-from releases.states import (
-    ChangeRequestState,
-)
-from releases.workflow.automatic_requests import (
-    supersede_automatic_requests,
-)
-from releases.workflow.replaced_requests import (
-    supersede_earlier_builds,
-)
+from releases.models import AutoPromotion, ChangeRequest
+from releases.states import ChangeRequestState
+from releases.workflow.automatic_requests import supersede_automatic_requests
+from releases.workflow.replaced_requests import supersede_earlier_builds
 from releases.workflow.skipped_models import close_tasks
 
 

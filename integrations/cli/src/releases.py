@@ -15,7 +15,7 @@ from integrations.cli.src.errors import (
     CommandError,
     MissingBuildError,
 )
-from integrations.cli.src.git import Checkout
+from integrations.cli.src.git import Checkout, parse_server_time
 from integrations.cli.src.history import (
     find_missing_source_paths,
     find_nearest_version,
@@ -139,7 +139,10 @@ def drop_imported_charts(
 
 def is_imported(client: ApiClient, item: Mapping[str, Any]) -> bool:
     """Return whether an import of the live state contains the artifact version."""
+    registered_at = parse_server_time(item["registered_at"])
     for release in client.paginate(f"{client.project_path}releases/"):
+        if parse_server_time(release["sealed_at"]) < registered_at:  # newest first
+            break
         if not release["version"].startswith("imported-"):
             continue
         items = client.get(f"releases/{release['id']}/")["items"]
