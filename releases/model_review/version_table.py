@@ -26,10 +26,7 @@ def build_version_table(
     environments = list(in_use.annotate(has_drift=Exists(drift)).order_by("position"))
     statuses = load_version_statuses(model.artifact_id, environments)
     imported = [row.artifact_version for row in versions if row.artifact_version]
-    if model.is_prompt:
-        scores = _load_prompt_scores(imported)
-    else:
-        scores = _load_model_scores(imported, environments)
+    scores = _load_scores(model, imported, environments)
     rows = []
     for version in versions:
         pk = version.artifact_version_id or 0
@@ -40,9 +37,11 @@ def build_version_table(
     return rows
 
 
-def _load_model_scores(
-    versions: Sequence[ArtifactVersion], environments: Sequence[Environment]
+def _load_scores(
+    model: RegisteredModel, versions: Sequence[ArtifactVersion], environments: Sequence[Environment]
 ) -> dict[int, MetricMeasurement]:
+    if model.is_prompt:
+        return _load_prompt_scores(versions)
     policies = [row.policy for row in get_effective_policies(environments).values()]
     policy = next(filter(None, reversed(policies)), None)
     return select_scores(list(load_version_data(versions, at=timezone.now()).values()), policy)
