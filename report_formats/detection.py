@@ -1,5 +1,6 @@
 """Detects the kind of a report that was uploaded without one."""
 
+import re
 from collections.abc import Sequence
 from typing import BinaryIO, Final
 
@@ -12,9 +13,16 @@ from report_formats.parsing.json_values import iter_objects
 from report_formats.port import Facts
 from report_formats.sniffing import ReportPreview, preview_report
 
+_Signature = str | frozenset[str] | re.Pattern[str]
+
 # Common unsupported formats and the supported alternative for each. XML is matched by its root
-# element, and JSON by the fields of the document or of its first entry.
-_UNSUPPORTED_FORMATS: Final[tuple[tuple[str | frozenset[str], str, str], ...]] = (
+# element, JSON by the fields of the document or of its first entry, and other text by a pattern.
+_UNSUPPORTED_FORMATS: Final[tuple[tuple[_Signature, str, str], ...]] = (
+    (
+        re.compile(r"^SPDXVersion: *SPDX-", re.MULTILINE),
+        "an SPDX tag-value SBOM",
+        "the tool's SPDX JSON or CycloneDX output",
+    ),
     ("checkstyle", "a Checkstyle report", "the tool's SARIF output"),
     ("pmd", "a PMD report", "the tool's SARIF output"),
     ("BugCollection", "a SpotBugs report", "the tool's SARIF output"),
@@ -83,15 +91,19 @@ def detect_report_kind(stream: BinaryIO, *, limit: int, also: Sequence[Kind] = (
 def _reject_unsupported_format(preview: ReportPreview) -> None:
     """The error on ``file`` tells clients that specifying a kind does not help."""
     for signature, format_name, alternative in _UNSUPPORTED_FORMATS:
-        if (
-            preview.root == signature
-            if isinstance(signature, str)
-            else signature <= _get_first_object(preview).keys()
-        ):
+        if _has_signature(preview, signature):
             message = (
                 f"This is {format_name}, which is not supported. Upload {alternative} instead."
             )
             raise EvidenceRejected(message, fields={"kind": [message], "file": [message]})
+
+
+def _has_signature(preview: ReportPreview, signature: _Signature) -> bool:
+    if isinstance(signature, str):
+        return preview.root == signature
+    if isinstance(signature, frozenset):
+        return signature <= _get_first_object(preview).keys()
+    return bool(signature.search(preview.begins))
 
 
 def _format_unknown_kind_error(preview: ReportPreview) -> str:

@@ -230,7 +230,7 @@ def _merge_expressions(expressions: Iterable[Facts]) -> list[Json]:
 def _format_summary(bom: Bom, facts: Facts) -> str:
     count = facts["components"]
     if not count:
-        summary = "The SBOM lists no components."
+        summary = "The SBOM lists no components, apart from any files. Generate it with packages."
     elif count == 1:
         summary = "1 component."
     else:

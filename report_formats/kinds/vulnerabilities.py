@@ -49,7 +49,7 @@ class Vulnerabilities(Kind):
     """The `vulnerabilities` evidence kind: known vulnerabilities in packages, by severity."""
 
     kind = "vulnerabilities"
-    version = "4"
+    version = "5"
     title = "Vulnerabilities"
     report = "vulnerability report"
     hint = "Vulnerabilities: Trivy, Grype, OSV-Scanner, npm, pip-audit, Snyk and others"

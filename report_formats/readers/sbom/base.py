@@ -15,6 +15,8 @@ from report_formats.facts.platforms import (
 from report_formats.inventory import ListedPackage
 
 _IMAGE_PURLS: Final = ("pkg:oci/", "pkg:docker/")
+_UNNAMED: Final = "(unnamed)"
+"""Keeps a component without a name in the inventory, where it counts as unknown."""
 _PLATFORM_QUALIFIERS: Final = ("os", "arch", "variant", "platform", "goos", "goarch")
 
 
@@ -85,7 +87,12 @@ class Bom:
         system = systems.pop() if len(systems) == 1 else ""
         return [
             ListedPackage(
-                entry.name, entry.version, entry.purl, "", entry.source, system, entry.is_group
+                entry.name or entry.purl or _UNNAMED,
+                entry.version,
+                entry.purl,
+                source=entry.source,
+                system=system,
+                is_group=entry.is_group,
             )
             for entry in (*self.components, *roots)
         ]

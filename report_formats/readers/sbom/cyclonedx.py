@@ -127,7 +127,14 @@ def from_xml(root: Element) -> Json:
     return {
         "bomFormat": "CycloneDX",
         "specVersion": root.namespace.removeprefix(NAMESPACE),
-        "metadata": {"component": _convert_xml_component(metadata.first("component"))},
+        "metadata": {
+            "component": _convert_xml_component(metadata.first("component")),
+            "tools": [
+                {"name": tool.find_text("name")}
+                for child in metadata.first("tools").children
+                for tool in ([child] if child.name == "tool" else child.children)
+            ],
+        },
         "components": _convert_xml_components(root),
         "dependencies": [
             {
@@ -198,6 +205,7 @@ def _convert_xml_vulnerability(vulnerability: Element) -> Json:
                 "severity": rating.find_text("severity"),
                 "score": rating.find_text("score") or rating.find_text("score", "base"),
                 "method": rating.find_text("method"),
+                "vector": rating.find_text("vector"),
             }
             for rating in vulnerability.first("ratings").children
         ],

@@ -11,6 +11,9 @@ from report_formats.inventory import ListedFinding, ListedPackage
 
 UNKNOWN_SEVERITY = "unknown"
 """The severity of a finding with no rating or score. It is not the same as `low`."""
+END_OF_LIFE_MESSAGE = (
+    "The image's distribution is end-of-life, so its vulnerabilities are no longer reported."
+)
 
 _SCANNER_ECOSYSTEMS = {
     "bundler-audit": "gem",

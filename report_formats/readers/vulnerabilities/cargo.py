@@ -1,8 +1,9 @@
-"""Reader for `cargo audit --json` (`rustsec/rustsec` src/report.rs), which has no numeric scores."""
+"""Reader for `cargo audit --json` (`rustsec/rustsec` src/report.rs), which rates by CVSS vector."""
 
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.cvss import score_vector
 from report_formats.kind import as_mapping
 from report_formats.parsing.json_values import get_text, get_text_list, iter_objects, to_float
 from report_formats.port import Facts
@@ -10,6 +11,7 @@ from report_formats.readers.vulnerabilities.base import (
     PackageFinding,
     ScannerReader,
     VulnerabilityScan,
+    pick_severity,
 )
 
 
@@ -40,10 +42,13 @@ def _read(document: Json) -> VulnerabilityScan:
 
 def _parse_finding(entry: Facts) -> PackageFinding:
     advisory, package = as_mapping(entry.get("advisory")), as_mapping(entry.get("package"))
+    score = score_vector(get_text(advisory, "cvss"))
     return PackageFinding(
         get_text(advisory, "id"),
         get_text(package, "name"),
         get_text(package, "version"),
+        pick_severity(score),
+        score=score,
         aliases=get_text_list(advisory.get("aliases")),
         fixed_in=", ".join(get_text_list(as_mapping(entry.get("versions")).get("patched"))),
     )

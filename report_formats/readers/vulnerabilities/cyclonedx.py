@@ -1,9 +1,11 @@
 """Reader for CycloneDX 1.4 to 1.7 `vulnerabilities`, from Grype, Trivy or Dependency-Track."""
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.cvss import score_vector
 from report_formats.facts.image_digests import strip_tag_and_digest
 from report_formats.facts.severity import SEVERITIES, parse_cvss_2_severity, parse_severity
 from report_formats.kind import as_list, as_mapping
@@ -21,6 +23,9 @@ from report_formats.readers.vulnerabilities.base import (
 _SUPPRESSED_STATES: Final = frozenset(
     {"resolved", "resolved_with_pedigree", "false_positive", "not_affected"}
 )
+# Tools that always look for vulnerabilities. Trivy writes an empty list without looking, which is
+# its default for this format (`enableSBOM` in its `pkg/flag/options.go`).
+_SCANNERS: Final = re.compile(r"grype|dependency-track|dep-?scan", re.IGNORECASE)
 
 
 def _recognizes(document: Json) -> bool:
@@ -53,9 +58,7 @@ def _read(document: Json) -> VulnerabilityScan:
             for finding in _iter_findings(vulnerability, components)
         ],
         packages=len(components) or None,
-        inconclusive_reason=""
-        if components or vulnerabilities
-        else "The document lists no components or vulnerabilities.",
+        inconclusive_reason="" if vulnerabilities else _explain_empty_list(bom, components),
         components=parsed.list_packages(),
         about=parsed.about,
         platform=parsed.identify_platform(),
@@ -66,9 +69,32 @@ def _read(document: Json) -> VulnerabilityScan:
     )
 
 
+def _explain_empty_list(bom: Facts, components: Mapping[str, Facts]) -> str:
+    """Return why a lack of vulnerabilities proves nothing, or an empty string."""
+    if not components:
+        return "The document lists no components or vulnerabilities."
+    if any(map(_SCANNERS.search, _iter_tool_names(bom))):
+        return ""
+    return (
+        "The document is an SBOM that does not show a search for vulnerabilities. "
+        "Upload the scanner's own JSON report."
+    )
+
+
+def _iter_tool_names(bom: Facts) -> Iterator[str]:
+    """Since CycloneDX 1.5, the tools are an object with components and services."""
+    tools = as_mapping(bom.get("metadata")).get("tools")
+    for entries in (tools, *as_mapping(tools).values()):
+        yield from (get_text(tool, "name") for tool in iter_objects(entries))
+
+
 def _get_rating_severity(rating: Facts) -> str | None:
     by_score = parse_cvss_2_severity if rating.get("method") == "CVSSv2" else parse_severity
-    return parse_severity(rating.get("severity")) or by_score(rating.get("score"))
+    return (
+        parse_severity(rating.get("severity"))
+        or by_score(rating.get("score"))
+        or parse_severity(score_vector(get_text(rating, "vector")))
+    )
 
 
 def _iter_findings(

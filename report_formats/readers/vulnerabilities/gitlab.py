@@ -22,9 +22,10 @@ _PACKAGE_SCAN_TYPES: Final = frozenset(
 
 def _recognizes(document: Json) -> bool:
     report = as_mapping(document)
-    return {"version", "vulnerabilities"} <= report.keys() and (
-        ("scan" in report and get_text(report, "scan", "type") in _PACKAGE_SCAN_TYPES)
-        or "dependency_files" in report
+    return (
+        {"version", "vulnerabilities"} <= report.keys()
+        and ("scan" in report or "dependency_files" in report)
+        and get_text(report, "scan", "type") in _PACKAGE_SCAN_TYPES
     )
 
 

@@ -18,6 +18,7 @@ from report_formats.port import Facts
 from report_formats.readers.sbom.syft import read_platform
 from report_formats.readers.source_packages import format_source
 from report_formats.readers.vulnerabilities.base import (
+    END_OF_LIFE_MESSAGE,
     PackageFinding,
     ScannerReader,
     VulnerabilityScan,
@@ -40,10 +41,7 @@ def _read(document: Json) -> VulnerabilityScan:
     matches = list(iter_objects(report.get("matches")))
     empty_reason = ""
     if _is_distribution_eol(report):
-        empty_reason = (
-            "The image's distribution is end-of-life, so its vulnerabilities are no longer "
-            "reported."
-        )
+        empty_reason = END_OF_LIFE_MESSAGE
     elif not matches and get_text(report, "source", "type") == "image":
         # Grype reports no package count. An image without a distribution usually has no packages.
         empty_reason = (

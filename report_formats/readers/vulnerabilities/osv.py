@@ -1,9 +1,10 @@
 """Reader for `osv-scanner --format json` (`pkg/models/results.go`). Each group is one finding."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from common.canonical import Json
+from report_formats.facts.cvss import score_vector
 from report_formats.facts.platforms import build_digest_markers
 from report_formats.inventory import ListedPackage
 from report_formats.kind import as_list, as_mapping
@@ -92,6 +93,13 @@ def _iter_fixed_versions(advisory: Facts, package: str) -> Iterator[str]:
             )
 
 
+def _score_vectors(advisories: Iterable[Facts]) -> float | None:
+    """Return the highest base score. Early versions of the scanner state none."""
+    ratings = (rating for entry in advisories for rating in iter_objects(entry.get("severity")))
+    scores = (score_vector(get_text(rating, "score")) for rating in ratings)
+    return max(filter(None, scores), default=None)
+
+
 def _iter_findings(package: Facts) -> Iterator[PackageFinding]:
     package_info = as_mapping(package.get("package"))
     advisories = {
@@ -108,6 +116,7 @@ def _iter_findings(package: Facts) -> Iterator[PackageFinding]:
         severities = [
             get_text(advisories.get(id_, {}), "database_specific", "severity") for id_ in ids
         ]
+        vector_score = _score_vectors(advisories.get(id_, {}) for id_ in ids)
         is_malicious = any(id_.startswith(_MALICIOUS_ID_PREFIX) for id_ in ids)
         fixes = [
             fix
@@ -118,7 +127,7 @@ def _iter_findings(package: Facts) -> Iterator[PackageFinding]:
             ids[0],
             get_text(package_info, "name"),
             get_text(package_info, "version"),
-            "critical" if is_malicious else pick_severity(score, *severities),
+            "critical" if is_malicious else pick_severity(score, *severities, vector_score),
             aliases=ids[1:],
             fixed_in=", ".join(dict.fromkeys(fixes)),
             other_ids=tuple(

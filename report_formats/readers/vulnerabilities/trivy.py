@@ -1,6 +1,6 @@
 """Reader for `trivy image --format json`: schema 2 (`pkg/types/report.go`) and the older list."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from common.canonical import Json
@@ -18,6 +18,7 @@ from report_formats.parsing.json_values import (
 from report_formats.port import Facts
 from report_formats.readers.source_packages import read_trivy_source
 from report_formats.readers.vulnerabilities.base import (
+    END_OF_LIFE_MESSAGE,
     PackageFinding,
     ScannerReader,
     VulnerabilityScan,
@@ -27,6 +28,8 @@ from report_formats.readers.vulnerabilities.base import (
 
 # Result classes that contain packages. The others contain secrets or misconfigurations.
 _PACKAGE_CLASSES: Final = frozenset({"os-pkgs", "lang-pkgs"})
+_VULNERABILITY_FIELDS: Final = ("Vulnerabilities", "ExperimentalModifiedFindings")
+_OTHER_RESULT_FIELDS: Final = ("Secrets", "Licenses", "Misconfigurations")
 _FINDING_FIELDS: Final = (
     "VulnerabilityID", "PkgName", "InstalledVersion", "Severity", "FixedVersion",
 )  # fmt: skip
@@ -56,12 +59,6 @@ def _read(document: Json) -> VulnerabilityScan:
         )
     results = list(iter_objects(report.get("Results") if report else document))
     package_results = [result for result in results if _is_package_result(result)]
-    empty_reason = "" if package_results else "Trivy scanned no packages."
-    if as_mapping(as_mapping(report.get("Metadata")).get("OS")).get("EOSL"):
-        empty_reason = (
-            "The image's distribution is end-of-life, so its vulnerabilities are no longer "
-            "reported."
-        )
     return VulnerabilityScan(
         "Trivy",
         [finding for result in package_results for finding in _iter_findings(result)],
@@ -71,7 +68,7 @@ def _read(document: Json) -> VulnerabilityScan:
         ignored=[finding for result in package_results for finding in _iter_ignored(result)],
         packages=sum(len(as_list(result.get("Packages"))) for result in package_results) or None,
         components=[package for result in package_results for package in _iter_packages(result)],
-        inconclusive_reason=empty_reason,
+        inconclusive_reason=_explain_inconclusive(report, results),
         secrets=sum(len(as_list(result.get("Secrets"))) for result in results),
         also=("config_checks",)
         if any(result.get("Class") == "config" for result in results)
@@ -81,6 +78,31 @@ def _read(document: Json) -> VulnerabilityScan:
         # `ImageID` is not used: it is the digest of the image config, not of the manifest.
         about=extract_image_digests(as_list(as_mapping(report.get("Metadata")).get("RepoDigests"))),
     )
+
+
+def _explain_inconclusive(report: Facts, results: Sequence[Facts]) -> str:
+    """Return why a lack of vulnerabilities would prove nothing, or an empty string."""
+    if as_mapping(as_mapping(report.get("Metadata")).get("OS")).get("EOSL"):
+        return END_OF_LIFE_MESSAGE
+    package_results = list(filter(_is_package_result, results))
+    if not package_results:
+        return "Trivy scanned no packages. Run it with --scanners vuln on an image or a lock file."
+    has_other_results = len(results) > len(package_results)
+    if has_other_results and not any(map(_proves_vulnerability_scan, package_results)):
+        return (
+            "The report has results of other scanners, and does not show that Trivy looked for "
+            "vulnerabilities. Run Trivy with --scanners vuln, or add --list-all-pkgs=false."
+        )
+    return ""
+
+
+def _proves_vulnerability_scan(result: Facts) -> bool:
+    """A report does not name its scanners, and `--list-all-pkgs` lists packages with any of them.
+
+    That flag is the default since 0.67. Without it, only the vulnerability scanner writes a package
+    result (`enableSBOM` in `pkg/flag/options.go`).
+    """
+    return "Packages" not in result or not result.keys().isdisjoint(_VULNERABILITY_FIELDS)
 
 
 def get_scan_targets(report: Facts) -> list[str]:
@@ -105,8 +127,9 @@ def read_platform(report: Facts) -> Platform:
 
 
 def _is_package_result(result: Facts) -> bool:
-    # Results have no class before schema 2.
-    return str(result.get("Class", "os-pkgs")) in _PACKAGE_CLASSES
+    if "Class" not in result:  # before schema 2
+        return "Vulnerabilities" in result or result.keys().isdisjoint(_OTHER_RESULT_FIELDS)
+    return str(result["Class"]) in _PACKAGE_CLASSES
 
 
 def _iter_packages(result: Facts) -> Iterator[ListedPackage]:
