@@ -8,7 +8,7 @@ INSERT INTO advisories_feed (name, is_used, due_at, synced_at, error, failures, 
 SELECT name, true, now() + interval '1 day', now(), '', 0, 1, 0, 0, '{}', false
 FROM unnest(ARRAY['Maven', 'KEV']) name;
 INSERT INTO advisories_matchedreport (evidence_id, index_format, scopes, gaps)
-SELECT evidence_id, format, '[["Maven", ""]]', '[]' FROM releases_indexedreport;
+SELECT evidence_id, format + 1, '[["Maven", ""]]', '[]' FROM releases_indexedreport;
 
 INSERT INTO advisories_advisory (id, feed, checksum, name, identifiers, summary, severity, releases, is_withdrawn)
 SELECT id, 'Maven', 0, 'OSV-2021-' || id, ARRAY[name, 'OSV-2021-' || id], '',

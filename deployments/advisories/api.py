@@ -34,7 +34,7 @@ class AdvisoryFeedSettingsSerializer(StrictSerializer):
 class AdvisorySyncSerializer(StrictSerializer):
     accept_removals = serializers.BooleanField(
         default=False,
-        help_text="Accept a download that lacks many known records, and close their matches.",
+        help_text="Accept a download that lacks many known records. Their matches become unknown.",
     )
 
 

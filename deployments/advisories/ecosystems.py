@@ -5,6 +5,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from common.db.bulk import hash_to_id
+from deployments.advisories.dotnet import normalize_nuget_name
 
 _LANGUAGE_FEEDS: Final = {
     "cargo": "crates.io",
@@ -35,7 +36,14 @@ _BUILD_SUFFIXES: Final = {
     "pypi": r"\+.*",
     "golang": r"[ -]X:.*",
     "deb": r"\+b[0-9]+$",
-    "gem": r"-(?:x86|x64|arm|aarch64|java|universal).*",
+    "gem": r"-(?:x86|x64|arm|aarch64|java|universal|jruby|mswin|mingw|dalvik).*",
+}
+_NAME: Final = r"[A-Za-z0-9_.+~-]+"
+_NAME_PATTERNS: Final = {
+    "Go": rf"{_NAME}(?:/{_NAME})*",
+    "Maven": rf"{_NAME}:{_NAME}",
+    "npm": rf"(?:@{_NAME}/)?{_NAME}",
+    "Packagist": rf"{_NAME}/{_NAME}",
 }
 
 
@@ -45,13 +53,22 @@ class Scope(NamedTuple):
     feed: str
     release: str = ""
 
+    def __str__(self) -> str:
+        return f"{self.feed} {self.release}".strip()
+
     def build_key(self, name: str) -> int:
         """Return a key that is equal for exactly the names that the ecosystem treats as equal."""
         if self.feed == "PyPI":
             name = re.sub(r"[-_.]+", "-", name)
-        if self.feed in {"PyPI", "Go", "NuGet", "Packagist"}:
+        if self.feed == "NuGet":
+            name = normalize_nuget_name(name)
+        if self.feed in {"PyPI", "Go", "Packagist"}:
             name = name.lower()
         return hash_to_id(*self, "stdlib" if (self.feed, name) == ("Go", "std") else name)
+
+    def is_valid_name(self, name: str) -> bool:
+        """Return False for what no advisory can list, such as a product name or a placeholder."""
+        return bool(re.fullmatch(_NAME_PATTERNS.get(self.feed, _NAME), name))
 
 
 @lru_cache(maxsize=1000)

@@ -26,7 +26,7 @@ from deployments.advisories.models import (
     ExploitedVulnerability,
     Feed,
 )
-from deployments.advisories.records import CVE, Record, parse_record
+from deployments.advisories.records import CVE, RECORD_FORMAT, UBUNTU_PREFIX, Record, parse_record
 from deployments.advisories.stale_marks import mark_all_stale
 from report_formats.kind import as_mapping
 from report_formats.parsing.json_values import get_text, iter_objects
@@ -45,7 +45,7 @@ class FeedImport:
     """Sets the counts on ``feed`` without saving it.
 
     Attributes:
-        changed: the number of records that were added, replaced or removed.
+        changed: the number of records that were added or replaced, or that left the feed.
     """
 
     feed: Feed
@@ -95,7 +95,8 @@ class FeedImport:
         self.changed = len(listed ^ stored)
 
     def _import_archive(self, file: IO[bytes]) -> None:
-        feed, advisories = self.feed, Advisory.objects.filter(feed=self.feed.name)
+        feed = self.feed
+        advisories = Advisory.objects.filter(feed=feed.name, is_missing=False)
         unseen = dict(advisories.values_list("pk", "checksum"))
         stored, count, size = len(unseen), 0, 0
         batch: dict[int, Record] = {}
@@ -103,7 +104,7 @@ class FeedImport:
             if not member.name.endswith(".json"):
                 continue
             pk = hash_to_id(feed.name, member.name.rpartition("/")[2])
-            checksum = member.size << 32 | member.crc
+            checksum = RECORD_FORMAT << 57 | member.size << 32 | member.crc
             if unseen.get(pk) != checksum:
                 self.lease.keep_alive()
                 try:
@@ -120,15 +121,18 @@ class FeedImport:
             count += 1
             if len(batch) >= RECORDS_PER_BATCH or size >= _BYTES_PER_BATCH:
                 self._mark_partial()
-                self._replace(batch, batch)
+                self._replace(batch)
                 batch, size = {}, 0
-        self._replace(batch, batch)
+        self._replace(batch)
         self._require_complete(count, len(unseen), stored)
         removed = list(unseen)
         for start in range(0, len(removed), RECORDS_PER_BATCH):
-            self._replace(removed[start : start + RECORDS_PER_BATCH], {})
+            self._mark_missing(removed[start : start + RECORDS_PER_BATCH])
         releases = advisories.exclude(releases=[]).values_list("releases", flat=True).distinct()
         feed.releases = sorted({release for listed in releases for release in listed})
+        # Saved before matching, which would take a release that left the feed for a correction.
+        with self.lease.transaction():
+            Feed.objects.filter(pk=feed.pk).update(releases=feed.releases)
 
     def _mark_partial(self) -> None:
         with self.lease.transaction():
@@ -145,10 +149,16 @@ class FeedImport:
             raise FeedError(f"The download lacks {missing:,} of {stored:,} known records.")
         self.feed.records = count
 
-    def _replace(self, ids: Collection[int], records: Mapping[int, Record]) -> None:
-        """Delete the advisories with these IDs, and insert the records."""
-        advisories = Advisory.objects.filter(is_in("id", ids))
+    def _mark_missing(self, ids: Collection[int]) -> None:
         packages = AffectedPackage.objects.filter(is_in("advisory", ids))
+        with self.lease.transaction():
+            mark_packages(packages.values_list("key", flat=True).distinct())
+            Advisory.objects.filter(is_in("id", ids)).update(is_missing=True)
+        self.changed += len(ids)
+
+    def _replace(self, records: Mapping[int, Record]) -> None:
+        advisories = Advisory.objects.filter(is_in("id", records))
+        packages = AffectedPackage.objects.filter(is_in("advisory", records))
         rows = [
             {"advisory_id": pk, "key": key, "entries": entries}
             for pk, record in records.items()
@@ -160,14 +170,19 @@ class FeedImport:
             mark_packages(keys.union(packages.values_list("key", flat=True)))
             # The matches of other packages can take their severity from these advisories.
             earlier = advisories.values("identifiers", "severity", "is_withdrawn")
-            mark_vulnerabilities(
-                {name for name, _ in _list_ratings(earlier) ^ _list_ratings(fields)}
-            )
+            rerated = {name for name, _ in _list_ratings(earlier) ^ _list_ratings(fields)}
+            # Ubuntu's record of a CVE also decides for the packages that it does not list.
+            decided = {
+                row["name"].removeprefix(UBUNTU_PREFIX)
+                for row in fields
+                if row["name"].startswith(UBUNTU_PREFIX)
+            }
+            mark_vulnerabilities(rerated | decided)
             packages.delete()
             advisories.delete()
             insert_rows(Advisory, fields)
             insert_rows(AffectedPackage, rows)
-        self.changed += len(ids)
+        self.changed += len(records)
 
 
 def _list_ratings(advisories: Iterable[Mapping[str, Any]]) -> set[tuple[str, str]]:

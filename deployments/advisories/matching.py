@@ -20,12 +20,13 @@ from deployments.advisories.merging import (
 )
 from deployments.advisories.models import (
     MATCHES_COMPONENT_SQL,
+    Advisory,
     AffectedPackage,
     ExploitedVulnerability,
     Match,
     TrackedVersion,
 )
-from deployments.advisories.records import CVE
+from deployments.advisories.records import CVE, UBUNTU_PREFIX
 from deployments.advisories.stale_marks import mark_reports_stale, mark_requests_stale
 from deployments.advisories.states import MatchReason, MatchStatus
 from releases.evidence.package_identity import PackageVersion
@@ -103,12 +104,22 @@ def match_pending(lease: FeedLease) -> None:
 
 
 def load_groups(keys: Collection[int]) -> Mapping[int, list[Group]]:
+    """Return the advisories about each package, by vulnerability. Runs at most two queries."""
     candidates = defaultdict(list)
     for row in AffectedPackage.objects.filter(is_in("key", keys)).values_list(
-        "key", "advisory__name", "advisory__identifiers", "advisory__summary", "entries"
-    ):
+        "key", "advisory__name", "advisory__identifiers", "advisory__summary", "entries",
+        "advisory__is_missing",
+    ):  # fmt: skip
         candidates[row[0]].append(Candidate(*row[1:]))
-    return {key: group_candidates(rows) for key, rows in candidates.items()}
+    ubuntu_cves = _find_ubuntu_cves(row for rows in candidates.values() for row in rows)
+    return {key: group_candidates(rows, ubuntu_cves) for key, rows in candidates.items()}
+
+
+def _find_ubuntu_cves(candidates: Iterable[Candidate]) -> set[str]:
+    """Return the CVEs in Ubuntu's notices that have a record of their own."""
+    cves = {cve for candidate in candidates if candidate.is_ubuntu_notice for cve in candidate.cves}
+    records = Advisory.objects.filter(feed="Ubuntu", name__in=[UBUNTU_PREFIX + cve for cve in cves])
+    return {name.removeprefix(UBUNTU_PREFIX) for name in records.values_list("name", flat=True)}
 
 
 def add_shared_facts(matches: Collection[_Fields]) -> None:

@@ -2,13 +2,13 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from deployments.advisories.ecosystems import strip_build
 from deployments.advisories.ranges import Entry, Hit, find_hits, pick_highest
 from deployments.advisories.records import CVE
-from deployments.advisories.states import MatchStatus
+from deployments.advisories.states import MatchReason, MatchStatus
 from releases.evidence.package_identity import DISTRIBUTION_TYPES, PackageVersion
 
 UNKNOWN_SEVERITY: Final = "unknown"
@@ -23,18 +23,30 @@ class Candidate(NamedTuple):
     identifiers: list[str]
     summary: str
     entries: list[Entry]
+    is_missing: bool = False
 
     @property
     def cves(self) -> set[str]:
         return set(filter(CVE.fullmatch, self.identifiers))
 
+    @property
+    def is_ubuntu_notice(self) -> bool:
+        """A notice names all of its CVEs for all of its releases and packages, affected or not."""
+        return self.name.startswith(("USN-", "LSN-"))
+
 
 class Group(NamedTuple):
-    """The advisories about one vulnerability, the most specific first."""
+    """The advisories about one vulnerability, the most specific first.
+
+    Attributes:
+        candidates: those that decide whether a version is affected.
+        ratings: those of all advisories.
+    """
 
     name: str
     identifiers: list[str]
     candidates: list[Candidate]
+    ratings: list[tuple[int, str]]
 
 
 class _Result(NamedTuple):
@@ -43,11 +55,21 @@ class _Result(NamedTuple):
     hit: Hit
 
 
-def group_candidates(candidates: Sequence[Candidate]) -> list[Group]:
-    """Group by CVE, or else by alias. An advisory with several CVEs is in the group of each."""
+def group_candidates(
+    candidates: Sequence[Candidate], ubuntu_cves: Container[str] = ()
+) -> list[Group]:
+    """Group by CVE, or else by alias. An advisory with several CVEs is in the group of each.
+
+    Args:
+        ubuntu_cves: those for which Ubuntu has a record, which overrides its notices.
+    """
     members: dict[str, list[Candidate]] = defaultdict(list)
     names_by_id: dict[str, set[str]] = defaultdict(set)
     own_cves = {candidate.name.upper(): candidate.cves for candidate in candidates}
+    aliases = {
+        candidate.name: [alias for alias in candidate.identifiers if not alias.startswith("CVE-")]
+        for candidate in candidates
+    }
     for candidate in sorted(candidates, key=lambda c: (not c.cves, -len(c.identifiers), c.name)):
         names = (
             candidate.cves
@@ -65,14 +87,17 @@ def group_candidates(candidates: Sequence[Candidate]) -> list[Group]:
             names_by_id[alias] |= names
     groups = []
     for name, group in members.items():
-        aliases = {
+        own_aliases = {
             alias
             for candidate in group
-            for alias in candidate.identifiers
-            if not alias.startswith("CVE-") and name in (own_cves.get(alias) or {name})
+            for alias in aliases[candidate.name]
+            if name in (own_cves.get(alias) or {name})
         }
         group.sort(key=lambda c: (len(own_cves[c.name.upper()]) > 1, c.name))
-        groups.append(Group(name, sorted({name, *aliases}), group))
+        deciding = [c for c in group if not (c.is_ubuntu_notice and name in ubuntu_cves)]
+        current = [candidate for candidate in deciding if not candidate.is_missing]
+        ratings = [entry["rating"] for c in group for entry in c.entries if "rating" in entry]
+        groups.append(Group(name, sorted({name, *own_aliases}), current or deciding, ratings))
     return groups
 
 
@@ -81,13 +106,21 @@ def iter_matches(package: PackageVersion, groups: Iterable[Group]) -> Iterator[d
     version = strip_build(package.ecosystem, package.version)
     for group in groups:
         results = [
-            _Result(candidate, entry, hit)
+            _Result(candidate, entry, _add_doubt(candidate, entry, hit))
             for candidate in group.candidates
             for entry in candidate.entries
             for hit in find_hits(entry, package.ecosystem, version)
         ]
         if results:
             yield _merge(package, group, [r for r in results if not r.hit.doubt] or results)
+
+
+def _add_doubt(candidate: Candidate, entry: Entry, hit: Hit) -> Hit:
+    if hit.doubt:
+        return hit
+    if "is_other_platform" in entry:
+        return hit._replace(doubt=MatchReason.OTHER_PLATFORM)
+    return hit._replace(doubt=MatchReason.MISSING_RECORD) if candidate.is_missing else hit
 
 
 def _merge(package: PackageVersion, group: Group, results: Sequence[_Result]) -> dict[str, Any]:
@@ -101,8 +134,7 @@ def _merge(package: PackageVersion, group: Group, results: Sequence[_Result]) ->
         package.ecosystem in DISTRIBUTION_TYPES and _KERNEL_HEADERS.fullmatch(package.name)
     )
     # The first rating from the most preferred kind of source.
-    entries += [entry for candidate in group.candidates for entry in candidate.entries]
-    ratings = [entry["rating"] for entry in entries if "rating" in entry]
+    ratings = [*(entry["rating"] for entry in entries if "rating" in entry), *group.ratings]
     _, severity = min(ratings, key=lambda rating: rating[0], default=(0, UNKNOWN_SEVERITY))
     return {
         "name": group.name,

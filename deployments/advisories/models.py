@@ -19,7 +19,7 @@ from django.utils import timezone
 from catalog.models.project import in_visible_project
 from catalog.models.visibility import can_view_all_projects
 from deployments.advisories.states import FeedStatus, MatchReason, MatchStatus
-from releases.models.inventory import Package, ReportComponent
+from releases.models.inventory import INDEX_FORMAT, Package, ReportComponent
 
 if TYPE_CHECKING:
     from catalog.models import User
@@ -28,12 +28,16 @@ DEFAULT_OSV_URL: Final = "https://storage.googleapis.com/osv-vulnerabilities/"
 DEFAULT_KEV_URL: Final = (
     "https://www.cisa.gov/sites/default/files/feeds/known_exploited_vulnerabilities.json"
 )
+KEV_MIRROR_URL: Final = "https://raw.githubusercontent.com/cisagov/kev-data/develop/known_exploited_vulnerabilities.json"
+"""CISA's own copy. Its website denies access to some hosting networks."""
 MAX_URL_LENGTH: Final = 500
 KEV: Final = "KEV"
 """The name of the feed of known exploited vulnerabilities."""
 STALE_AFTER: Final = timedelta(hours=48)
 UNCHANGED_LIMIT: Final = timedelta(days=30)
 """A feed that does not change for this long comes from a mirror that is no longer updated."""
+MATCH_FORMAT: Final = INDEX_FORMAT + 1
+"""Increase it when keys or gaps change, so that all reports are read again."""
 
 MATCHES_COMPONENT_SQL: Final = (
     "c.is_canonical AND m.package_id = c.package_id AND m.version = c.version "
@@ -92,6 +96,12 @@ class FeedSettings(models.Model):
             is_running or bool(self.requested_at) or any(feed.due_at <= now for feed in self.feeds)
         )
 
+    @property
+    def is_kev_unknown(self) -> bool:
+        """Whether a vulnerability may be known exploited although no match shows it."""
+        current = {feed.name for feed in self.feeds if feed.status == FeedStatus.CURRENT}
+        return self.enabled and KEV not in current
+
     @classmethod
     def load(cls) -> "FeedSettings":
         """Return the stored settings, or the defaults."""
@@ -117,7 +127,7 @@ class Feed(models.Model):
     skipped = models.PositiveIntegerField(default=0)
     """The number of unreadable records."""
     missing = models.PositiveIntegerField(default=0)
-    """The number of records that are kept although the last download lacked them."""
+    """The number of records that the last download lacked, if that made it fail."""
     releases = ArrayField(models.TextField(), default=list)
     """The releases that a distribution's feed covers."""
 
@@ -158,7 +168,11 @@ class Advisory(models.Model):
     severity = models.CharField(max_length=10, blank=True)
     releases = ArrayField(models.TextField())
     """The distribution releases that it shows to be covered."""
+    system_packages = ArrayField(models.TextField(), db_default=[])
+    """The names that a distribution's record lists, in any release."""
     is_withdrawn = models.BooleanField()
+    is_missing = models.BooleanField(db_default=False)
+    """Whether it left its feed. Its last version stays, and makes its matches unknown."""
 
     class Meta:
         verbose_name_plural = "advisories"
@@ -305,10 +319,13 @@ class MatchedReport(models.Model):
 
     evidence_id = models.BigIntegerField(primary_key=True)
     index_format = models.PositiveSmallIntegerField()
+    """The ``MATCH_FORMAT`` in which it was read."""
     scopes = models.JSONField()
     """The ``[feed, release]`` pairs that its packages need."""
     gaps = models.JSONField()
     """The ``[code, subject]`` pairs of the gaps that no download can close."""
+    unreadable_names = models.JSONField(db_default=models.Value([], models.JSONField()))
+    """The ``[feed, name]`` pairs of the packages that no advisory can list."""
 
     def __str__(self) -> str:
         return f"matches of report {self.evidence_id}"

@@ -24,6 +24,8 @@ class Entry(TypedDict, total=False):
     last_known: Event
     """The end of an interval that states none."""
     has_other_numbering: bool
+    is_other_platform: bool
+    """Whether it is about one platform of a .NET runtime whose name states none."""
     stream: str
     """The RPM module stream."""
     needs_subscription: bool

@@ -17,7 +17,9 @@ class MatchReason(models.TextChoices):
     UNORDERED_VERSION = "unordered_version", "The version cannot be compared with the advisory"
     OTHER_NUMBERING = "other_numbering", "The advisory uses another version numbering"
     OTHER_STREAM = "other_stream", "The advisory may be about another module stream"
-    WITHDRAWN = "withdrawn", "The advisory was withdrawn or removed from its feed"
+    OTHER_PLATFORM = "other_platform", "The advisory may be about another platform"
+    MISSING_RECORD = "missing_record", "The advisory left its feed without being withdrawn"
+    WITHDRAWN = "withdrawn", "The advisory was withdrawn"
     CORRECTED = "corrected", "The advisory no longer lists this version"
 
 
@@ -31,6 +33,10 @@ class GapCode(models.TextChoices):
     UNSUPPORTED_RELEASE = "unsupported_release", "No advisory feed covers the distribution release"
     NO_SOURCE_PACKAGES = "no_source_packages", "The report does not name source packages"
     UNCERTAIN_VERSION = "uncertain_version", "A version cannot be compared with an advisory"
+    UNREADABLE_NAME = "unreadable_name", "Some names are not valid package names"
+    FIXES_ONLY = "fixes_only", "The advisory feed lists only fixed vulnerabilities"
+    END_OF_LIFE = "end_of_life", "The distribution release is past its end of life"
+    MISSING_RECORD = "missing_record", "An advisory left its feed without being withdrawn"
 
 
 class FeedStatus(models.TextChoices):

@@ -18,7 +18,7 @@ from deployments.advisories.errors import FeedError
 from deployments.advisories.importing import FeedImport
 from deployments.advisories.lease import FeedLease
 from deployments.advisories.matching import match_pending
-from deployments.advisories.models import Feed
+from deployments.advisories.models import KEV, KEV_MIRROR_URL, Feed
 from deployments.advisories.stale_marks import mark_all_stale
 from deployments.advisories.states import FeedStatus
 from deployments.advisories.tracking import match_reports, update_used_feeds
@@ -43,7 +43,7 @@ def synchronize(lease: FeedLease) -> None:
             try:
                 job.run()
             except (FeedError, OutboundRequestError, OSError) as error:
-                job.feed.error = str(error)
+                job.feed.error = _describe_error(job.feed, error)
             else:
                 job.feed.error = ""
             match_pending(lease)
@@ -51,6 +51,14 @@ def synchronize(lease: FeedLease) -> None:
         if imports:
             _finish(lease, imports)
         lease.release()
+
+
+def _describe_error(feed: Feed, error: Exception) -> str:
+    if feed.name != KEV or feed.missing:
+        return str(error)
+    return (
+        f"{error} If CISA's site is unreachable, use its copy as the KEV address: {KEV_MIRROR_URL}"
+    )
 
 
 @transaction.atomic

@@ -1,6 +1,8 @@
 """Track the package versions of indexed reports, and which feeds they need."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from itertools import groupby, islice
+from operator import itemgetter
 from typing import Any, Final
 
 from django.db.models import Exists, OuterRef
@@ -11,7 +13,7 @@ from common.db.raw_sql import fetch_with_custom_plan
 from deployments.advisories.ecosystems import Scope, find_scope
 from deployments.advisories.lease import FeedLease
 from deployments.advisories.matching import match_pending
-from deployments.advisories.models import KEV, Feed, MatchedReport, TrackedVersion
+from deployments.advisories.models import KEV, MATCH_FORMAT, Feed, MatchedReport, TrackedVersion
 from deployments.advisories.stale_marks import mark_reports_stale
 from deployments.advisories.states import GapCode
 from releases.evidence.package_identity import DISTRIBUTION_TYPES, SOURCE_TYPES
@@ -31,7 +33,7 @@ _Fields = dict[str, Any]
 
 def find_unmatched_reports() -> list[int]:
     """Return the IDs of the indexed reports that are not matched yet, oldest first."""
-    matched = MatchedReport.objects.filter(pk=OuterRef("pk"), index_format__gte=INDEX_FORMAT)
+    matched = MatchedReport.objects.filter(pk=OuterRef("pk"), index_format__gte=MATCH_FORMAT)
     reports = IndexedReport.objects.filter(~Exists(matched), format__gte=INDEX_FORMAT)
     return sorted(reports.values_list("pk", flat=True))
 
@@ -48,7 +50,7 @@ def match_reports(lease: FeedLease) -> None:
             reports.append(_read_report(remaining.pop(), versions))
             lease.keep_alive()
         with lease.transaction():
-            insert_rows(TrackedVersion, versions.values())
+            _track(versions)
         match_pending(lease)
         ids = {report["evidence_id"] for report in reports}
         with lease.transaction():
@@ -67,6 +69,14 @@ def update_used_feeds() -> None:
     _use_feeds(names)
 
 
+def _track(versions: Mapping[int, _Fields]) -> None:
+    """Add the new versions, and replace those whose key an earlier release built differently."""
+    stored = TrackedVersion.objects.filter(is_in("id", versions)).values_list("pk", "key")
+    outdated = [pk for pk, key in stored if key != versions[pk]["key"]]
+    TrackedVersion.objects.filter(is_in("id", outdated)).delete()
+    insert_rows(TrackedVersion, versions.values())
+
+
 def _use_feeds(names: Iterable[str]) -> None:
     Feed.objects.bulk_create(
         (Feed(name=name) for name in names),
@@ -79,7 +89,7 @@ def _use_feeds(names: Iterable[str]) -> None:
 def _read_report(pk: int, versions: dict[int, _Fields]) -> _Fields:
     """Return the fields of its ``MatchedReport``, and add its components to ``versions``."""
     scopes: set[Scope] = set()
-    gaps, with_libraries, with_sources = set(), set(), set()
+    gaps, unreadable, with_libraries, with_sources = set(), set(), set(), set()
     rows = fetch_with_custom_plan(_COMPONENTS_SQL, [pk])
     for package_id, ecosystem, name, version, distribution, is_source in rows:
         scope = find_scope(ecosystem, distribution)
@@ -89,6 +99,8 @@ def _read_report(pk: int, versions: dict[int, _Fields]) -> _Fields:
             gaps.add((GapCode.UNSUPPORTED_ECOSYSTEM, ecosystem))
         else:
             scopes.add(scope)
+            if not scope.is_valid_name(name):
+                unreadable.add((scope.feed, name))
             if is_source:
                 with_sources.add(scope.feed)
             elif ecosystem in SOURCE_TYPES and name.startswith("lib"):
@@ -106,7 +118,12 @@ def _read_report(pk: int, versions: dict[int, _Fields]) -> _Fields:
     gaps |= {(GapCode.NO_SOURCE_PACKAGES, feed) for feed in with_libraries - with_sources}
     return {
         "evidence_id": pk,
-        "index_format": INDEX_FORMAT,
+        "index_format": MATCH_FORMAT,
         "scopes": sorted(map(list, scopes)),
         "gaps": sorted(gaps)[:_MAX_GAPS],
+        "unreadable_names": [
+            pair
+            for _, pairs in groupby(sorted(unreadable), key=itemgetter(0))
+            for pair in islice(pairs, _MAX_GAPS)
+        ],
     }

@@ -12,6 +12,7 @@ from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput
 from common.public_url import build_public_url
+from deployments.advisories.models import FeedSettings
 from deployments.api.inventory_serializers import InventorySerializer
 from deployments.inventory.details import Match, describe_matches
 from deployments.inventory.findings import get_waiver_state
@@ -88,6 +89,7 @@ class InventoryView(BaseApiView):
                 "previous": replace_query_param(url, "page", page - 1) if page > 1 else None,
                 "read_as": result.query.readings,
                 "incomplete": result.is_incomplete,
+                "exploited_unknown": FeedSettings.load().is_kev_unknown,
                 "other_versions": [each._asdict() for each in result.other_versions],
                 "similar_packages": result.similar_packages,
                 "aliases": result.aliases.identifiers if result.aliases else [],

@@ -21,6 +21,10 @@ _NO_SCAN_IN_SARIF: Final = Doubt(
     "The SARIF report names no CVE or advisory, so it may not be a scan of packages. "
     "Upload the scanner's JSON report.",
 )
+KEV_MESSAGE: Final = (
+    "The KEV catalog is not current, so more vulnerabilities may be known exploited than are "
+    "marked. Ask an administrator to check the advisory feeds."
+)
 REINDEXING_MESSAGE: Final = (
     "Stored reports are being indexed after an upgrade, so matches may be missing."
 )

@@ -14,7 +14,7 @@ from django.utils import timezone
 from catalog.models import Environment
 from deployments.inventory.assessment import Assessment
 from deployments.inventory.coverage import SBOM, SCAN, find_gaps, find_missing_cves, find_unindexed
-from deployments.inventory.feed_coverage import describe_gaps, rate_coverage
+from deployments.inventory.feed_coverage import LIMITED_FEED_GAPS, describe_gaps, rate_coverage
 from deployments.inventory.finding_plan import FindingPlanner
 from deployments.inventory.findings import (
     SEVERITY_ORDER,
@@ -28,7 +28,7 @@ from deployments.status.health import HealthStatus, assess_health
 from deployments.status.live_status import with_live_status
 from releases.models.inventory import INDEX_FORMAT
 
-SUMMARY_FORMAT: Final = INDEX_FORMAT + 1
+SUMMARY_FORMAT: Final = INDEX_FORMAT + 2
 """Increase it when the health rules change, so that the rows of earlier releases are derived again."""
 
 Fields = dict[str, Any]
@@ -100,6 +100,7 @@ def _build_entry(item: RunningArtifact, running: RunningVulnerabilities, now: da
         "lacks_cves": bool(find_missing_cves(item)),
         "feed_coverage": coverage.value,
         "feed_doubts": list(map(list, describe_gaps(gaps))),
+        "limited_releases": sorted(gap.subject for gap in gaps if gap.code in LIMITED_FEED_GAPS),
     }
 
 

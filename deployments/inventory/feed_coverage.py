@@ -12,6 +12,20 @@ from deployments.models.inventory import FeedCoverage
 
 TEMPORARY_GAPS: Final = {GapCode.PENDING: "feed_pending", GapCode.STALE: "feed_stale"}
 """The gaps that a synchronization closes, with the codes of their doubts."""
+LIMITED_FEED_GAPS: Final = frozenset({GapCode.FIXES_ONLY, GapCode.END_OF_LIFE})
+MATCH_GAPS: Final = frozenset({GapCode.UNCERTAIN_VERSION, GapCode.MISSING_RECORD})
+"""Like those of limited feeds, these concern only some vulnerabilities."""
+_REMEDIES: Final = {
+    GapCode.STALE: "Ask an administrator to check the feed.",
+    GapCode.UNSUPPORTED_ECOSYSTEM: "Upload a scan, and search by package.",
+    GapCode.UNSUPPORTED_RELEASE: "Upload a scan, and search by package.",
+    GapCode.NO_SOURCE_PACKAGES: "Generate the SBOM with Syft or Trivy.",
+    GapCode.UNCERTAIN_VERSION: "Compare it with the advisory yourself.",
+    GapCode.UNREADABLE_NAME: "Generate the SBOM from the package manager's files.",
+    GapCode.FIXES_ONLY: "Upload a scan, and search by package.",
+    GapCode.END_OF_LIFE: "Move to a supported release.",
+    GapCode.MISSING_RECORD: "Upgrade to the fix that it listed, or remove the package.",
+}
 
 
 @dataclass(slots=True, eq=False)
@@ -20,6 +34,7 @@ class StoredArtifact(RunningArtifact):
 
     feed_coverage: str = FeedCoverage.OFF
     feed_doubts: Sequence[Doubt] = ()
+    limited_releases: Sequence[str] = ()
 
 
 def rate_coverage(gaps: Collection[Gap], *, lacks_sbom: bool) -> FeedCoverage:
@@ -27,16 +42,17 @@ def rate_coverage(gaps: Collection[Gap], *, lacks_sbom: bool) -> FeedCoverage:
     codes = {gap.code for gap in gaps}
     if lacks_sbom or codes & TEMPORARY_GAPS.keys():
         return FeedCoverage.UNKNOWN
-    if codes - {GapCode.UNCERTAIN_VERSION}:
+    if codes - LIMITED_FEED_GAPS - MATCH_GAPS:
         return FeedCoverage.PARTIAL
     return FeedCoverage.UNCERTAIN if codes else FeedCoverage.COMPLETE
 
 
 def describe_gaps(gaps: Collection[Gap]) -> list[Doubt]:
-    """Return one doubt for each kind of gap."""
+    """Return one doubt for each kind of gap, with its remedy."""
     doubts = []
     for code in sorted({gap.code for gap in gaps}):
         subjects = sorted({gap.subject for gap in gaps if gap.code == code} - {""})
         message = f"{code.label}: {join_first(subjects)}." if subjects else f"{code.label}."
+        message = f"{message} {_REMEDIES.get(code, '')}".strip()
         doubts.append(Doubt(TEMPORARY_GAPS.get(code, code.value), message))
     return doubts

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from common.db.arrays import format_ids
 from common.db.raw_sql import fetch_rows
+from deployments.advisories.dotnet import normalize_nuget_name
 from deployments.advisories.models import MATCHES_COMPONENT_SQL
 from deployments.advisories.states import MatchStatus
 from deployments.inventory.running import RunningArtifact
@@ -64,15 +65,15 @@ class FeedMatch(NamedTuple):
     @property
     def package_key(self) -> str:
         """Identifies the source package in any build, whichever tool wrote the SBOM."""
-        return _build_package_key(self.ecosystem, self.source_package)
+        return build_package_key(self.ecosystem, self.source_package)
 
     def has_package_url(self, text: str) -> bool:
         """Return whether the URL names the installed package. The index stores no qualifiers."""
         if (url := parse_package_url(text)) is None:
             return False
         ecosystem, name, version = url.package
-        own = _build_package_key(self.ecosystem, self.package)
-        return _build_package_key(ecosystem, name) == own and version in {"", self.version}
+        own = build_package_key(self.ecosystem, self.package)
+        return build_package_key(ecosystem, name) == own and version in {"", self.version}
 
 
 def load_matches(
@@ -106,7 +107,10 @@ def load_matches(
     return matches
 
 
-def _build_package_key(ecosystem: str, name: str) -> str:
+def build_package_key(ecosystem: str, name: str) -> str:
+    """Return a key that identifies the package whichever tool wrote the SBOM."""
+    if ecosystem == "nuget":
+        name = normalize_nuget_name(name)
     if ecosystem == "pypi":
         name = Package.build_key(name)
-    return f"{ecosystem}/{name.lower() if ecosystem in {'golang', 'nuget'} else name}"
+    return f"{ecosystem}/{name.lower() if ecosystem == 'golang' else name}"

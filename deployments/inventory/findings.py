@@ -1,7 +1,7 @@
 """Indexed findings, and the VEX statements and waivers that apply to them."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple, Self
 
 from django.db.models import Exists, OuterRef, Q, QuerySet
@@ -122,6 +122,19 @@ def apply_statements(
     return applicable, find_suppressing_statement(
         facts, applicable, subject, is_package
     ) is not None
+
+
+def is_suppressed_by_vex(
+    identifiers: Sequence[str],
+    statements: Sequence[Facts],
+    item: RunningArtifact,
+    is_package: Callable[[str], bool],
+) -> bool:
+    """Return whether a statement covers a vulnerability that no report or advisory lists."""
+    facts: Facts = {"id": identifiers[0], "aliases": list(identifiers), "purl": ""}
+    subject = GateItem(item.artifact, "", item.version, item.digest)
+    applicable = find_applicable_statements(facts, statements, subject, is_package)
+    return find_suppressing_statement(facts, applicable, subject, is_package) is not None
 
 
 def load_waivers(running: Sequence[RunningArtifact]) -> Mapping[int, Sequence[Waiver]]:

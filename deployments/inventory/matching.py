@@ -39,20 +39,20 @@ MIN_SIMILARITY: Final = "0.4"
 # Returns no row if the feeds are off.
 _ADVISORIES_SQL: Final = """
 SELECT (
-    SELECT coalesce(json_agg(json_build_array(name, identifiers)), '[]') FROM advisories_advisory
-    WHERE identifiers && %s::text[]
+    SELECT coalesce(json_agg(json_build_array(name, identifiers, is_missing)), '[]')
+    FROM advisories_advisory WHERE identifiers && %s::text[]
 ) FROM advisories_feedsettings WHERE enabled
 """
 _FEED_MATCHES_SQL: Final = f"""
 SELECT p.id, p.ecosystem, p.name, found.version, reports, distribution, source.name, source_version,
-    status = 'unknown'
+    status = 'unknown', reason
 FROM (
     SELECT {INSTALLED_PACKAGE_SQL}, {INSTALLED_VERSION_SQL}, m.package_id, m.version, m.distribution,
-        m.status, array_agg(c.evidence_id)
+        m.status, m.reason, array_agg(c.evidence_id)
     FROM advisories_match m JOIN releases_reportcomponent c ON {MATCHES_COMPONENT_SQL}
     WHERE m.identifiers && %s::text[] AND m.status <> 'closed' AND c.evidence_id IN ({{reports}})
-    GROUP BY 1, 2, 3, 4, 5, 6
-) AS found (package_id, version, source_id, source_version, distribution, status, reports)
+    GROUP BY 1, 2, 3, 4, 5, 6, 7
+) AS found (package_id, version, source_id, source_version, distribution, status, reason, reports)
 JOIN releases_package p ON p.id = found.package_id JOIN releases_package source ON source.id = source_id
 ORDER BY 3, 4
 """  # noqa: S608 -- composed of constants
@@ -72,6 +72,8 @@ class PackageMatch(NamedTuple):
     matched_version: str = ""
     is_uncertain: bool = False
     """Whether the version could not be compared with the range."""
+    reason: str = ""
+    """The ``MatchReason`` of an advisory's uncertain match."""
 
 
 class PackageMatches(NamedTuple):
@@ -94,6 +96,8 @@ class Aliases(NamedTuple):
     uses_feeds: bool
     without_advisory: list[str]
     """The requested IDs that no feed knows."""
+    vulnerabilities: list[str]
+    """Each requested ID's CVEs, by which distributions list it, or else the ID itself."""
 
 
 def resolve_aliases(wanted: Sequence[str], user: User) -> Aliases:
@@ -106,10 +110,13 @@ def resolve_aliases(wanted: Sequence[str], user: User) -> Aliases:
     advisories = {name for name in wanted if not name.startswith("CVE-")}
     feeds = fetch_rows(_ADVISORIES_SQL, [list(wanted)])
     published = feeds[0][0] if feeds else []
-    for reported_id, names in (*stated.values_list("reported_id", "identifiers"), *published):
-        is_bundle = sum(name.startswith("CVE-") for name in names) > 1
-        if not is_bundle or reported_id.upper() in advisories:
+    with_cve = set()
+    for reported_id, names, *_ in (*stated.values_list("reported_id", "identifiers"), *published):
+        cve_count = sum(name.startswith("CVE-") for name in names)
+        if cve_count <= 1 or reported_id.upper() in advisories:
             identifiers.update(names)
+            with_cve.update(names if cve_count else ())
+    listed = {name for _, names, is_missing in published if not is_missing for name in names}
     rows = Vulnerability.objects.filter(identifiers__overlap=list(identifiers))
     cves = sum(name.startswith("CVE-") for name in wanted)
     covers_advisories = not cves or (
@@ -120,7 +127,11 @@ def resolve_aliases(wanted: Sequence[str], user: User) -> Aliases:
         list(rows.values_list("pk", flat=True)),
         covers_advisories,
         uses_feeds=bool(feeds),
-        without_advisory=sorted(set(wanted).difference(*(names for _, names in published))),
+        without_advisory=sorted(set(wanted) - listed),
+        vulnerabilities=[
+            *(name for name in identifiers if name.startswith("CVE-")),
+            *(advisories - with_cve),
+        ],
     )
 
 
@@ -238,6 +249,8 @@ def _build_condition(query: PackageQuery) -> Q:
     if query.ecosystem or ":" in query.name:
         ecosystems = ["", "maven"] if ":" in query.name else [""]
         condition |= Q(ecosystem__in=ecosystems, key=key.rpartition("/")[2])
+    if query.ecosystem in {"", "nuget"}:  # the runtime of a self-contained .NET app
+        condition |= Q(ecosystem="nuget", key=f"runtimepack-{key}")
     if query.ecosystem == "golang":
         condition |= Q(key__startswith=f"{key}/")
     # Go advisories name a package inside a module. Another major version is another module.

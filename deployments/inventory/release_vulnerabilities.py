@@ -9,10 +9,12 @@ from django.db.models import Q
 
 from catalog.models import ArtifactVersion
 from deployments.advisories.ecosystems import find_scope
-from deployments.advisories.models import ExploitedVulnerability, Feed, FeedSettings
+from deployments.advisories.models import KEV, ExploitedVulnerability, Feed, FeedSettings
+from deployments.advisories.states import FeedStatus, MatchReason, MatchStatus
+from deployments.advisories.support import has_ended
 from deployments.inventory.acceptances import FindingIndex, load_acceptances
 from deployments.inventory.assessment import Assessment, Assessor
-from deployments.inventory.feed_matches import load_matches
+from deployments.inventory.feed_matches import FeedMatch, load_matches
 from deployments.inventory.findings import (
     IndexedFinding,
     load_findings,
@@ -22,7 +24,7 @@ from deployments.inventory.findings import (
 from deployments.inventory.running import Location, Report, RunningArtifact, attach_reports
 from deployments.inventory.unmatched_reports import preview_matches
 from releases.context.change import ChangeContext
-from releases.context.exposure import KnownVulnerability
+from releases.context.exposure import FeedGaps, KnownVulnerability
 from releases.context.reports import SEVERE
 from releases.models import Evidence, ReportComponent
 from releases.models.evidence import is_about_content
@@ -35,14 +37,17 @@ def uses_feeds() -> bool:
     return FeedSettings.load().enabled
 
 
-def find_missing_feeds(context: ChangeContext) -> list[str]:
+def find_feed_gaps(context: ChangeContext) -> FeedGaps:
     about = Q(is_about_content([row.pk for row in context.changed])) | Q(release=context.release.pk)
     sboms = list(Evidence.objects.current().filter(about, kind="sbom").values_list("pk", flat=True))
     components = ReportComponent.objects.filter(evidence__in=sboms, is_canonical=True)
     kinds = components.order_by().values_list("package__ecosystem", "distribution").distinct()
-    needed = {scope.feed for row in kinds if (scope := find_scope(*row))}
-    return sorted(
-        needed.difference(Feed.objects.exclude(synced_at=None).values_list("name", flat=True))
+    scopes = {scope for row in kinds if (scope := find_scope(*row))}
+    feeds = Feed.objects.exclude(synced_at=None).in_bulk()
+    return FeedGaps(
+        missing=sorted({scope.feed for scope in scopes} - feeds.keys()),
+        ended_releases=sorted(map(str, filter(has_ended, scopes))),
+        lacks_kev=bool(scopes) and (KEV not in feeds or feeds[KEV].status != FeedStatus.CURRENT),
     )
 
 
@@ -139,11 +144,20 @@ def _load_assessor(context: ChangeContext, items: Sequence[RunningArtifact]) -> 
     ]
     return Assessor(
         _load_scanned(context, items),
-        {**load_matches(matched), **previewed},
+        {
+            pk: list(map(_restore_missing, rows))
+            for pk, rows in {**load_matches(matched), **previewed}.items()
+        },
         load_statements(items),
         load_waivers(items),
         FindingIndex(acceptances),
     )
+
+
+def _restore_missing(match: FeedMatch) -> FeedMatch:
+    """An advisory that left its feed was not withdrawn, so approvers still see its last version."""
+    is_missing = match.reason == MatchReason.MISSING_RECORD
+    return match._replace(status=MatchStatus.AFFECTED) if is_missing else match
 
 
 def _load_scanned(

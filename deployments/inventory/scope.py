@@ -101,6 +101,7 @@ class InventoryScope:
             *STORED_FIELDS,
             "feed_coverage",
             "feed_doubts",
+            "limited_releases",
             is_unobserved=ExpressionWrapper(self.is_unobserved, BooleanField()),
         )
         items = []
@@ -108,6 +109,7 @@ class InventoryScope:
             item = StoredArtifact.from_fields(Location(*map(row.get, _LOCATION_FIELDS)), row)
             item.feed_coverage = row["feed_coverage"]
             item.feed_doubts = list(map(Doubt._make, row["feed_doubts"]))
+            item.limited_releases = row["limited_releases"]
             if row["is_unobserved"]:
                 item.doubts = (doubt_live_state(_WHY_UNOBSERVED[row["observation"]]), *item.doubts)
             items.append(item)

@@ -15,8 +15,7 @@ from django.utils import timezone
 from catalog.models import Tier
 from common.db.arrays import is_in
 from common.text_lists import join_first
-from deployments.advisories.coverage import Gap
-from deployments.advisories.states import GapCode
+from deployments.advisories.coverage import Gap, get_gap_code
 from deployments.inventory.coverage import (
     SBOM,
     SCAN,
@@ -24,7 +23,13 @@ from deployments.inventory.coverage import (
     find_missing_cves,
     find_unindexed,
 )
-from deployments.inventory.feed_coverage import StoredArtifact, describe_gaps
+from deployments.inventory.feed_coverage import (
+    LIMITED_FEED_GAPS,
+    MATCH_GAPS,
+    StoredArtifact,
+    describe_gaps,
+)
+from deployments.inventory.limited_feeds import LimitedFeeds, check_limited_feeds
 from deployments.inventory.matching import (
     Aliases,
     PackageMatch,
@@ -69,8 +74,10 @@ class SearchResult:
     query: InventoryQuery
     aliases: Aliases | None
     by_report: Mapping[int, Sequence[PackageMatch]]
-    uncertain: Mapping[int, Sequence[PackageMatch]]
-    """By report, the package versions that cannot be compared with the advisory."""
+    uncertain: Mapping[int, AbstractSet[Gap]]
+    """By report, the packages about which the advisories leave a doubt."""
+    listed_releases: AbstractSet[str]
+    """The distribution releases whose feeds list the vulnerability."""
     environments: Mapping[int, AbstractSet[tuple[int, str]]]
     """The IDs and tiers of the environments in which each report of ``by_report`` runs."""
     matches: EntryList
@@ -122,15 +129,14 @@ class SearchResult:
         if not aliases.uses_feeds:
             missing = [] if aliases.covers_advisories else find_missing_cves(item)
             return [*find_gaps(item, SCAN, now), *missing]
-        uncertain = [
-            Gap(GapCode.UNCERTAIN_VERSION, f"{package.name} {package.version}".strip())
-            for report in item.reports
-            for package in self.uncertain.get(report.id, ())
-        ]
+        uncertain = {gap for report in item.reports for gap in self.uncertain.get(report.id, ())}
+        is_listed = self.listed_releases >= set(item.limited_releases)
+        unrelated = MATCH_GAPS | LIMITED_FEED_GAPS if is_listed else MATCH_GAPS
         gaps = [*find_gaps(item, SBOM, now), *describe_gaps(uncertain)]
-        gaps += [doubt for doubt in item.feed_doubts if doubt.code != GapCode.UNCERTAIN_VERSION]
+        gaps += [doubt for doubt in item.feed_doubts if doubt.code not in unrelated]
         if names := aliases.without_advisory:
-            gaps.append(Doubt("no_advisory", f"No advisory feed lists {join_first(names)}."))
+            message = f"No advisory feed lists {join_first(names)}. Search by package instead."
+            gaps.append(Doubt("no_advisory", message))
         return gaps
 
 
@@ -142,6 +148,7 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
     """
     aliases, others, similar = None, list[PackageMatch](), []
     published: list[PackageMatch] = []
+    limited = LimitedFeeds(frozenset(), {})
     if query.packages:
         packages, others, unlisted = match_packages(query.packages, scope)
         if unlisted and not (packages or others):
@@ -149,9 +156,11 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
     else:
         aliases = resolve_aliases(query.vulnerabilities, scope.user)
         packages = match_vulnerability(aliases, scope)
-        published = match_advisories(aliases, scope) if aliases.uses_feeds else []
+        if aliases.uses_feeds:
+            published = match_advisories(aliases, scope)
+            limited = check_limited_feeds(aliases.vulnerabilities, scope)
     by_report = _group_by_report([*(row for row in published if not row.is_uncertain), *packages])
-    uncertain = _group_by_report(row for row in published if row.is_uncertain)
+    uncertain = _collect_gaps(published, limited)
     reports = [*by_report, *uncertain, *_group_by_report(others)]
     links = scope.reports.filter(is_in("evidence_id", reports))
     environments, entries, undecided = defaultdict(set), set(), set()
@@ -163,7 +172,7 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
             entries.add(entry)
         if report in uncertain:
             undecided.add(entry)
-    is_match, has_gap = Q(is_in("pk", entries)), _build_gap_condition(aliases, undecided)
+    is_match, has_gap = Q(is_in("pk", entries)), _build_gap_condition(aliases, undecided, limited)
     reported_at = "scanned_at" if aliases and not aliases.uses_feeds else "sbom_at"
     is_unknown = scope.is_doubtful | (has_gap & ~is_match)
     is_not_found = ~(scope.is_doubtful | has_gap | is_match)
@@ -179,6 +188,7 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
         aliases=aliases,
         by_report=by_report,
         uncertain=uncertain,
+        listed_releases=limited.releases,
         environments=environments,
         matches=EntryList(scope, is_match, len(entries)),
         unknown=EntryList(scope, is_unknown, totals["unknown"]),
@@ -199,7 +209,17 @@ def _group_by_report(packages: Iterable[PackageMatch]) -> Mapping[int, Sequence[
     return dict(by_report)
 
 
-def _build_gap_condition(aliases: Aliases | None, undecided: AbstractSet[int]) -> Q:
+def _collect_gaps(published: Iterable[PackageMatch], limited: LimitedFeeds) -> dict[int, set[Gap]]:
+    gaps = defaultdict(set, limited.gaps)
+    for row in published:
+        for report in row.reports if row.is_uncertain else ():
+            gaps[report].add(Gap(get_gap_code(row.reason), f"{row.name} {row.version}".strip()))
+    return dict(gaps)
+
+
+def _build_gap_condition(
+    aliases: Aliases | None, undecided: AbstractSet[int], limited: LimitedFeeds
+) -> Q:
     """Return the condition that an entry's reports cannot rule out a match."""
     if aliases is None:
         return Q(lacks_sbom=True)
@@ -208,6 +228,7 @@ def _build_gap_condition(aliases: Aliases | None, undecided: AbstractSet[int]) -
     if aliases.without_advisory:
         return Q(pk__isnull=False)
     is_covered = Q(feed_coverage__in=(FeedCoverage.COMPLETE, FeedCoverage.UNCERTAIN))
+    is_covered &= Q(limited_releases__contained_by=sorted(limited.releases))
     return ~is_covered | (Q(is_in("pk", undecided)) if undecided else Q())
 
 

@@ -62,7 +62,7 @@ class FeedCoverage(models.TextChoices):
     OFF = "off"
     COMPLETE = "complete"
     UNCERTAIN = "uncertain"
-    """Complete, except for advisories with which a version cannot be compared."""
+    """Complete, except for some vulnerabilities. A search finds out whether it is one of them."""
     PARTIAL = "partial"
     """No feed covers some of its packages."""
     UNKNOWN = "unknown"
@@ -98,6 +98,8 @@ class InventoryEntry(InventoryRow):
     lacks_cves = models.BooleanField()
     feed_coverage = models.CharField(max_length=9, choices=FeedCoverage, db_default="off")
     feed_doubts = models.JSONField(db_default=models.Value([], models.JSONField()))
+    limited_releases = ArrayField(models.TextField(), db_default=[])
+    """Its distribution releases whose feeds omit vulnerabilities, such as ``Alpine 3.22``."""
 
     class Meta:
         verbose_name_plural = "inventory entries"

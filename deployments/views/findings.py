@@ -32,6 +32,7 @@ from deployments.inventory.acceptance_duties import (
     load_acceptance_duties,
 )
 from deployments.inventory.acceptances import DEFAULT_ACCEPTANCE_PERIOD
+from deployments.inventory.finding_resolution import describe_unchecked_artifacts
 from models_registry.models import Finding, FindingState
 from models_registry.models.finding import VULNERABILITY_KIND
 from releases.models import ChangeKind
@@ -95,6 +96,9 @@ class FindingPage(Page):
         may_deploy = is_unresolved and permissions.has(Permission.DEPLOY, environment.pk)
         return {
             "vulnerability": describe_vulnerability(finding),
+            "unchecked": describe_unchecked_artifacts(finding)
+            if is_unresolved and finding.kind == VULNERABILITY_KIND
+            else [],
             "comparison": compare_versions(finding),
             **(self._describe_approvals(environment) if may_submit else {}),
             "may_assign": may_deploy

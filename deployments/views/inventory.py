@@ -10,7 +10,8 @@ from catalog.errors import InvalidInput
 from catalog.models import ProjectUserObjectPermission
 from catalog.permissions import Permission, is_administrator
 from catalog.views.page import Page
-from deployments.inventory.coverage import REINDEXING_MESSAGE
+from deployments.advisories.models import FeedSettings
+from deployments.inventory.coverage import KEV_MESSAGE, REINDEXING_MESSAGE
 from deployments.inventory.details import describe_matches
 from deployments.inventory.findings import SEVERITY_ORDER
 from deployments.inventory.overview import add_package_names, build_overview, explain_unknown
@@ -45,9 +46,10 @@ class InventoryPage(Page):
 
     def get_context(self) -> dict[str, Any]:
         """Return the form with the result, the overview or only its errors."""
-        context = {"form": self.form}
+        context: dict[str, Any] = {"form": self.form}
         if not self.form.is_valid():
             return context
+        context["kev_notice"] = KEV_MESSAGE if FeedSettings.load().is_kev_unknown else ""
         with self.open_inventory() as scope:
             if self.form.cleaned_data["query"] is None:
                 return context | self._describe_overview(scope)

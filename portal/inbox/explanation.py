@@ -14,7 +14,7 @@ _NOT_WORSE: Final = frozenset({
     Risk.MANUAL_VERSION, Risk.UNCONFIRMED_CREDENTIAL, Risk.CLAIMED_HISTORY, Risk.RELEASE_BRANCHES_NOT_SET,
     Risk.OPEN_QUESTION, Risk.OPEN_CONDITION, Risk.RETRAINED, Risk.CHANGED_COMPARISON, Risk.DIFFERENT_DATA,
     Risk.METRIC_WARNING, Risk.UNKNOWN_METRICS, Risk.UNCOMMITTED_CODE, Risk.MISSING_FEED,
-    Risk.MISSING_COMPARISON,
+    Risk.MISSING_COMPARISON, Risk.END_OF_LIFE,
 })  # fmt: skip
 """These are about the evidence or the process. The request's page lists them."""
 

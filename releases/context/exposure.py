@@ -1,6 +1,6 @@
 """The severe vulnerabilities of a change request's content, and what the deployed content has too."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from datetime import datetime
 from itertools import chain
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
@@ -55,12 +55,26 @@ def identify_vulnerability(name: str, package: str, level: str, since: datetime)
     return RiskFinding.of(name, key, level, label=f"{name} in {package}", since=since)
 
 
+class FeedGaps(NamedTuple):
+    """What the advisory feeds cannot show about the SBOMs of a request.
+
+    Attributes:
+        missing: the feeds that they need, and that were never downloaded.
+        ended_releases: their distribution releases that are past the end of life.
+        lacks_kev: whether the catalog of known exploited vulnerabilities is not current.
+    """
+
+    missing: Sequence[str] = ()
+    ended_releases: Sequence[str] = ()
+    lacks_kev: bool = False
+
+
 class VulnerabilityFinder(Protocol):
     """The inventory's view of a request's content."""
 
     def uses_feeds(self) -> bool: ...
 
-    def find_missing_feeds(self, context: "ChangeContext") -> list[str]: ...
+    def find_feed_gaps(self, context: "ChangeContext") -> FeedGaps: ...
 
     def find(self, context: "ChangeContext") -> list[KnownVulnerability]: ...
 
@@ -83,11 +97,10 @@ class ExposureFacts(FactGroup):
         return RELEASE_VULNERABILITIES.load().uses_feeds()
 
     @fact
-    def missing_feeds(self) -> list[str]:
-        """The feeds that the SBOMs need, and that were never downloaded."""
+    def feed_gaps(self) -> FeedGaps:
         if not (self._change.reports.count("sbom") and self.uses_feeds):
-            return []
-        return RELEASE_VULNERABILITIES.load().find_missing_feeds(self._change)
+            return FeedGaps()
+        return RELEASE_VULNERABILITIES.load().find_feed_gaps(self._change)
 
     @fact
     def replaced_sboms(self) -> list[Evidence]:

@@ -88,9 +88,15 @@ class Risk(ReasonCode):
     )
     MISSING_FEED = (
         "missing_feed",
-        "An SBOM needs an advisory feed that has not been downloaded yet.",
+        "An SBOM needs an advisory feed that has not been downloaded yet, or KEV is not current.",
         Actor.ADMINISTRATOR,
         "If this lasts, check the advisory feeds for an error.",
+    )
+    END_OF_LIFE = (
+        "end_of_life",
+        "An SBOM lists a distribution release that no longer gets security advisories.",
+        Actor.REQUESTER,
+        "Move to a supported release, and build again.",
     )
     REPLACED_SBOM = (
         "replaced_sbom",

@@ -88,9 +88,18 @@ def find_suppressed_advisories(context: ChangeContext) -> Iterator[Reason]:
         )
 
 
-def find_missing_feeds(context: ChangeContext) -> Iterator[Reason]:
-    for name in context.exposure.missing_feeds:
+def find_feed_gaps(context: ChangeContext) -> Iterator[Reason]:
+    gaps = context.exposure.feed_gaps
+    for name in gaps.missing:
         yield Risk.MISSING_FEED(
             "Its {name} packages were not checked for advisories, because that feed is not downloaded yet.",
             name=name,
+        )
+    if gaps.lacks_kev:
+        yield Risk.MISSING_FEED(
+            "Known exploited vulnerabilities may be missing, because the KEV feed is not current."
+        )
+    for name in gaps.ended_releases:
+        yield Risk.END_OF_LIFE(
+            "{name} is past its end of life, so its advisories are incomplete.", name=name
         )

@@ -17,7 +17,7 @@ from releases.rules.returning_content import (
 from releases.rules.risks.adverse_facts import find_adverse_facts
 from releases.rules.risks.advisories import (
     find_advisories,
-    find_missing_feeds,
+    find_feed_gaps,
     find_replaced_sboms,
     find_suppressed_advisories,
 )
@@ -145,7 +145,7 @@ class ChangeRisks(FactGroup):
             *find_manual_evidence(context, gates),
             *find_scan_warnings(self._scans),
             *find_suppressed_advisories(context),
-            *find_missing_feeds(context),
+            *find_feed_gaps(context),
             *find_untested_combinations(context),
             *find_model_risks(context, gates),
             *find_signature_changes(context),

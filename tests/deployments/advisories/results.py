@@ -9,6 +9,5 @@ def matches(*fields):
 
 
 def gaps(report):
-    return [
-        f"{code} {subject}".strip() for code, subject in load_coverage([report.pk])[report.pk].gaps
-    ]
+    coverage = load_coverage([report.pk])[report.pk]
+    return [f"{gap.code} {gap.subject}".strip() for gap in coverage.gaps]

@@ -56,7 +56,7 @@ def test_page(client, fields, index, mirror):
     client.post(f"{PAGE}sync/")
     run_pending()
     assert "lacks 2 of 3" in client.get("/system/").text
-    assert "remove missing records" in client.get(PAGE).text
+    assert "accept missing records" in client.get(PAGE).text
 
     client.post(f"{PAGE}sync/", {"accept_removals": ""})
     run_pending()

@@ -1,5 +1,6 @@
 """The schedule, and downloads that go wrong."""
 
+import json
 import struct
 import zipfile
 from datetime import timedelta
@@ -38,6 +39,10 @@ def report(index, mirror):
 def pass_time(**duration):
     delta = timedelta(**duration)
     Feed.objects.update(due_at=F("due_at") - delta, synced_at=F("synced_at") - delta)
+
+
+def read_doubts(report):
+    return gaps(report), FeedSettings.load().is_kev_unknown
 
 
 def understate_size():
@@ -84,27 +89,31 @@ def test_bad_download_keeps_matches_and_gives_no_all_clear(report, mirror, case)
     mirror.sync()
 
     assert message in Feed.objects.get(name=name).error
-    assert (matches("name", "is_exploited"), gaps(report)) == ([(CVE, True)], [f"stale {name}"])
+    assert matches("name", "is_exploited") == [(CVE, True)]
+    assert read_doubts(report) == ((["stale npm"], False) if path == NPM else ([], True))
     assert FeedSettings.load().synced_at == synced_at
     assert Event.objects.filter(type="advisories.sync_failed").count() == 1
     mirror.responses.clear()
     run_pending()
-    assert gaps(report)
+    assert any(read_doubts(report))
     pass_time(minutes=6)
     run_pending()
-    assert not gaps(report)
+    assert not any(read_doubts(report))
 
 
 def test_administrator_can_accept_removals(report, mirror):
     mirror.records.clear()
     mirror.sync(accept_removals=True)
 
-    assert (matches(), gaps(report)) == ([], [])
+    assert (matches("status"), gaps(report)) == (["unknown"], ["missing_record a"])
     assert not FeedSettings.load().accepts_removals
+    mirror.sync()
+    assert not Feed.objects.get(name="npm").error
 
 
-def test_unreadable_record_keeps_its_last_version(report, mirror):
-    mirror.responses[NPM] = build_archive(RECORDS, **{"A-1": "{"})
+@pytest.mark.parametrize("content", ["{", json.dumps(record("A-1", "npm", None))])
+def test_unreadable_record_keeps_its_last_version(report, mirror, content):
+    mirror.responses[NPM] = build_archive(RECORDS, **{"A-1": content})
     mirror.sync()
 
     assert (matches(), Feed.objects.get(name="npm").skipped) == ([CVE], 1)
@@ -138,7 +147,7 @@ def test_daily_sync_and_staleness(report, mirror):
     assert (mirror.requests, gaps(report)) == ([], [])
 
     pass_time(hours=26)
-    assert gaps(report) == ["stale KEV", "stale npm"]
+    assert read_doubts(report) == (["stale npm"], True)
     run_pending()
     assert (sorted(mirror.requests), gaps(report)) == ([KEV, NPM], [])
     assert Event.objects.filter(type="advisories.synced").count() == 2

@@ -45,7 +45,14 @@ TABLES_WITHOUT_TRIGGER = {
     "releases_package": "immutable",
     **{
         f"advisories_{name}": "the feeds mark the projects themselves"
-        for name in ("feedsettings", "feed", "advisory", "match", "matchedreport")
+        for name in (
+            "feedsettings",
+            "feed",
+            "advisory",
+            "affectedpackage",
+            "match",
+            "matchedreport",
+        )
     },
     "catalog_user": "the author of a waiver is not stored",
 }
