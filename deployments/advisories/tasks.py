@@ -1,9 +1,7 @@
 """The Celery task that starts pending work. It never occupies its worker (docs/adr/0050)."""
 
-import subprocess
 import sys
 from contextlib import suppress
-from pathlib import Path
 from typing import Final
 
 from celery import shared_task
@@ -13,10 +11,10 @@ from common.leases import LeaseLost
 from deployments.advisories.actions import SWEEP_TASK
 from deployments.advisories.lease import acquire_lease
 from deployments.advisories.models import FeedSettings, TrackedVersion
+from deployments.advisories.process import run_process
 from deployments.advisories.sync import find_due_feeds
 from deployments.advisories.tracking import find_unmatched_reports, match_reports
 
-_CODE_ROOT: Final = Path(__file__).resolve().parents[2]
 _MAX_REPORTS_IN_WORKER: Final = 20
 """Matching this many reports takes less time than starting a process."""
 
@@ -39,7 +37,7 @@ def _start_work(_: int) -> None:
                 lease.release()
                 return
         command = [sys.executable, "-m", "django", "sync_advisories", lease.row.lease_holder]
-        subprocess.run(command, cwd=_CODE_ROOT, stdin=subprocess.DEVNULL, check=True)  # noqa: S603 -- fixed arguments
+        run_process(lease, command)
 
 
 def _is_sync_due() -> bool:
