@@ -44,7 +44,7 @@ _PORTFOLIO_BENCHMARKS = (
     "change_report",
 )
 """Benchmarks of pages that span all projects. They work with any number of projects."""
-_CAPACITY_BENCHMARKS = ("company", "waiters", "advisories", "backfill")
+_CAPACITY_BENCHMARKS = ("company", "waiters", "advisories", "kernel_advisories", "backfill")
 """Benchmarks that change every project's data and need no shared server. They run only by name."""
 BENCHMARKS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",

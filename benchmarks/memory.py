@@ -3,7 +3,9 @@
 import re
 import subprocess
 import time
+from contextlib import suppress
 from pathlib import Path
+from threading import Event
 
 import psutil
 
@@ -31,4 +33,13 @@ def wait_for_peak_memory(process: subprocess.Popen[bytes]) -> float:
     while process.poll() is None:
         peak = max(peak, get_memory_mb(process.pid, "VmHWM"))
         time.sleep(0.01)
+    return peak
+
+
+def watch_peak_memory(pid: int, finished: Event) -> float:
+    """Return the highest ``get_proportional_memory_mb`` until the event is set."""
+    peak = 0.0
+    while not finished.wait(0.5):
+        with suppress(psutil.NoSuchProcess):
+            peak = max(peak, get_proportional_memory_mb(pid))
     return peak

@@ -9,11 +9,9 @@ import logging
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from threading import Event
 from typing import Any, Final
 
-import psutil
 import psycopg
 
 from benchmarks.client import Measurement
@@ -21,7 +19,7 @@ from benchmarks.cluster import wait_until
 from benchmarks.context import BenchmarkContext
 from benchmarks.data import run_sql
 from benchmarks.machine import DATABASE, Machine
-from benchmarks.memory import get_proportional_memory_mb
+from benchmarks.memory import get_proportional_memory_mb, watch_peak_memory
 from benchmarks.report import Row
 from benchmarks.rounds import format_latency
 from benchmarks.scenarios.carry_out import measure_apply_latency, start_worker
@@ -77,7 +75,7 @@ def _measure_first_import(machine: Machine, mirror: Mirror) -> Iterator[Row]:
     busy, worker, finished = Measurement(), machine.pids["worker"], Event()
     idle_mb, started_at = get_proportional_memory_mb(worker), time.monotonic()
     with ThreadPoolExecutor(1) as pool:
-        peak = pool.submit(_watch_memory, worker, finished)
+        peak = pool.submit(watch_peak_memory, worker, finished)
         try:
             mirror.enable()
             wait_until(Advisory.objects.exists)
@@ -96,14 +94,6 @@ def _measure_first_import(machine: Machine, mirror: Mirror) -> Iterator[Row]:
         "last approval → first apply, idle and during the import: p95 in seconds",
         format_latency([idle], 95), format_latency([busy], 95), busy.percentile(95), at_most=0.5,
     )  # fmt: skip
-
-
-def _watch_memory(pid: int, finished: Event) -> float:
-    peak = 0.0
-    while not finished.wait(0.5):
-        with suppress(psutil.NoSuchProcess):
-            peak = max(peak, get_proportional_memory_mb(pid))
-    return peak
 
 
 def _measure_changes(machine: Machine) -> Iterator[Row]:
