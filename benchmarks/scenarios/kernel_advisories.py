@@ -44,8 +44,8 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     machine, count = context.machine, min(context.dataset.size, _MAX_RECORDS)
     archive = _build_archive(count)
     parsing, json_mb = _parse(archive)
-    upload(factories.version(factories.project()), sbom(_HEADERS))
-    start_worker(machine)
+
+    upload(factories.version(start_worker(machine).project), sbom(_HEADERS))
     idle_mb = get_proportional_memory_mb(machine.pids["worker"])
     seconds, peak_mb = _import(machine, archive)
     assert Match.objects.current().count() == count, machine.log("worker")
