@@ -71,6 +71,7 @@ class Vulnerabilities(Kind):
         "highest_epss": "the highest EPSS score, 0 to 1",
         "highest_cvss": "the highest CVSS score, 0 to 10",
         "secrets": "number of secrets found in files, if the scanner looks for them",
+        "secrets_without_scan": "the same number, if the report is inconclusive and has secrets",
         "database_at": "date of the scanner's vulnerability database",
         "findings": "the 500 most severe findings",
         "findings_left_out": "number of findings beyond the 500 listed",
@@ -120,6 +121,8 @@ class Vulnerabilities(Kind):
     facts_for_rules = ("fixable",)
     adverse_facts = (
         AdverseFact("known_exploited", "Known exploited vulnerabilities", is_serious=True),
+        # Otherwise, secrets make the report fail, which is a risk of its own.
+        AdverseFact("secrets_without_scan", "Secrets in files", is_serious=True),
     )
 
     def looks_like(self, look: ReportPreview) -> bool:
@@ -248,6 +251,8 @@ def _build_facts(scan: VulnerabilityScan) -> dict[str, Json]:
         facts["known_exploited"] = sum(finding.is_exploited for finding in findings)
     if scan.secrets is not None:
         facts["secrets"] = scan.secrets
+    if scan.secrets and scan.inconclusive_reason:
+        facts["secrets_without_scan"] = scan.secrets
     if scan.database_at:
         facts["database_at"] = truncate_line(scan.database_at, 40)
     for name, values in (
