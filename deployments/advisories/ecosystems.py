@@ -42,7 +42,7 @@ _NAME: Final = r"[A-Za-z0-9_.+~-]+"
 _NAME_PATTERNS: Final = {
     "Go": rf"{_NAME}(?:/{_NAME})*",
     "Maven": rf"{_NAME}:{_NAME}",
-    "npm": rf"(?:@{_NAME}/)?{_NAME}",
+    "npm": rf"(?:@?{_NAME}/)?{_NAME}",
     "Packagist": rf"{_NAME}/{_NAME}",
 }
 
@@ -60,6 +60,8 @@ class Scope(NamedTuple):
         """Return a key that is equal for exactly the names that the ecosystem treats as equal."""
         if self.feed == "PyPI":
             name = re.sub(r"[-_.]+", "-", name)
+        if self.feed == "npm":
+            name = normalize_npm_name(name)
         if self.feed == "NuGet":
             name = normalize_nuget_name(name)
         if self.feed in {"PyPI", "Go", "Packagist"}:
@@ -69,6 +71,11 @@ class Scope(NamedTuple):
     def is_valid_name(self, name: str) -> bool:
         """Return False for what no advisory can list, such as a product name or a placeholder."""
         return bool(re.fullmatch(_NAME_PATTERNS.get(self.feed, _NAME), name))
+
+
+def normalize_npm_name(name: str) -> str:
+    """Restore the ``@`` of a scope, which early versions of cdxgen omit."""
+    return f"@{name.removeprefix('@')}" if "/" in name else name
 
 
 @lru_cache(maxsize=1000)

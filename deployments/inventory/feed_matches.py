@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from common.db.arrays import format_ids
 from common.db.raw_sql import fetch_rows
 from deployments.advisories.dotnet import normalize_nuget_name
+from deployments.advisories.ecosystems import normalize_npm_name
 from deployments.advisories.models import MATCHES_COMPONENT_SQL
 from deployments.advisories.states import MatchStatus
 from deployments.inventory.running import RunningArtifact
@@ -109,6 +110,8 @@ def load_matches(
 
 def build_package_key(ecosystem: str, name: str) -> str:
     """Return a key that identifies the package whichever tool wrote the SBOM."""
+    if ecosystem == "npm":
+        name = normalize_npm_name(name)
     if ecosystem == "nuget":
         name = normalize_nuget_name(name)
     if ecosystem == "pypi":

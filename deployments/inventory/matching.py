@@ -249,6 +249,8 @@ def _build_condition(query: PackageQuery) -> Q:
     if query.ecosystem or ":" in query.name:
         ecosystems = ["", "maven"] if ":" in query.name else [""]
         condition |= Q(ecosystem__in=ecosystems, key=key.rpartition("/")[2])
+    if key.startswith("@"):  # Early versions of cdxgen omit the sign.
+        condition |= Q(ecosystem="npm", key=key[1:])
     if query.ecosystem in {"", "nuget"}:  # the runtime of a self-contained .NET app
         condition |= Q(ecosystem="nuget", key=f"runtimepack-{key}")
     if query.ecosystem == "golang":

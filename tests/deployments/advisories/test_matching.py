@@ -31,6 +31,7 @@ LIBSSL = "pkg:deb/debian/libssl3@1.0-1?distro=debian-40.5&upstream=openssl"
         ("pkg:npm/orchestrator@1.0.0", "npm", "Orchestrator", False),
         ({"name": "JSONStream", "purl": "pkg:npm/jsonstream@1.0.0"}, "npm", "JSONStream", True),
         ("pkg:npm/%40types/qs@1.0.0", "npm", "qs", False),
+        ("pkg:npm/babel/traverse@1.0.0", "npm", "@babel/traverse", True),
         ("pkg:maven/org.a/b@1.0", "Maven", "org.a:b", True),
         ("pkg:maven/org.a/b@1.0", "Maven", "org-a:b", False),
         ("pkg:nuget/system.text@1.0", "NuGet", "System.Text", True),
@@ -121,7 +122,7 @@ def test_release_comes_from_the_operating_system_component(index, mirror):
         ("pkg:pypi/requests%5Bsocks%5D@1.0", "unreadable_name requests[socks]"),
         ("pkg:maven/%24%7Bgroup%7D/a@1.0", "unreadable_name ${group}:a"),
         ("pkg:composer/monolog@1.0", "unreadable_name monolog"),
-        ("pkg:npm/types/qs@1.0.0", "unreadable_name types/qs"),
+        ("pkg:npm/qs/lib/parse@1.0.0", "unreadable_name qs/lib/parse"),
     ],
 )
 def test_unknown_is_not_clean(index, mirror, component, gap):

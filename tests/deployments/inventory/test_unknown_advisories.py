@@ -1,6 +1,7 @@
 """Only a source that could have listed a vulnerability rules it out, in searches and findings."""
 
 import json
+from urllib.parse import quote
 
 import pytest
 
@@ -19,9 +20,16 @@ from tests.deployments.inventory.reports import (
     upload,
     vex,
 )
+from tests.deployments.inventory.test_stored_rows import SCAN_GATE
 from tests.releases.team import Team
 
-CVE = "CVE-2024-1000"
+CVE, RUNTIME = "CVE-2024-1000", "Microsoft.NETCore.App.Runtime.linux-x64"
+SECRETS_ONLY = trivy() | {
+    "Results": [
+        {"Class": "os-pkgs", "Packages": [{"Name": "musl", "Version": "1.2.5"}]},
+        {"Class": "secret", "Secrets": [{"RuleID": "github-pat"}]},
+    ]
+}
 # The high releases do not reach their end of life while these tests exist.
 RELEASES = {
     "Debian:40": "pkg:deb/debian/{}@{}?distro=debian-40",
@@ -208,23 +216,44 @@ def test_unreadable_name_may_be_the_package(world, mirror, find):
     assert get_states() == ["settled"]
 
 
-def test_runtime_pack_is_one_finding_in_any_spelling(world, mirror, find):
-    pack = "Microsoft.NETCore.App.Runtime.linux-x64"
-    ship(world, sbom(f"pkg:nuget/runtimepack.{pack}@6.0.10"))
-    publish(mirror, record(CVE, "NuGet", pack, fixed="6.0.18", severity="CRITICAL"))
-    assert find(vulnerability=CVE)["count"] == find(package=f"pkg:nuget/{pack}")["count"] == 1
+@pytest.mark.parametrize(
+    ("feed", "name", "spelling"),
+    [("NuGet", RUNTIME, f"runtimepack.{RUNTIME}"), ("npm", "@babel/traverse", "babel/traverse")],
+)
+def test_package_is_one_finding_in_any_spelling(world, mirror, find, feed, name, spelling):
+    usual, other = (f"pkg:{feed.lower()}/{quote(text)}" for text in (name, spelling))
+    ship(world, sbom(f"{other}@6.0.10"))
+    publish(mirror, record(CVE, feed, name, fixed="6.0.18", severity="CRITICAL"))
+    assert find(vulnerability=CVE)["count"] == find(package=usual)["count"] == 1
 
-    ship(world, sbom(f"pkg:nuget/{pack}@6.0.11"))
+    ship(world, sbom(f"{usual}@6.0.11"))
     assert get_states() == ["open"]
-    ship(world, sbom(f"pkg:nuget/runtimepack.{pack}@6.0.18"))
+    ship(world, sbom(f"{other}@6.0.18"))
     assert get_states() == ["settled"]
 
 
 def test_secret_only_scan_rules_nothing_out(world, find):
-    packages = {"Class": "os-pkgs", "Packages": [{"Name": "musl", "Version": "1.2.5"}]}
-    deploy(world, trivy() | {"Results": [packages, {"Class": "secret", "Secrets": [{}]}]})
+    deploy(world, SECRETS_ONLY)
 
     assert codes(find(vulnerability=CVE)) == {"payments-api": ["inconclusive"]}
+
+
+def test_secret_only_scan_passes_no_gate(world):
+    world.policy("scanned", gates=[SCAN_GATE])
+    upload(version := world.version(), SECRETS_ONLY)
+
+    request = world.request(world.release(version), world.production)
+
+    assert request.gate_results.get(name="scan").outcome == "inconclusive"
+
+
+def test_approver_sees_the_secrets_of_a_secret_only_scan(db):
+    team = Team()
+    team.upload(
+        version := team.build("ben"), json.dumps(SECRETS_ONLY).encode(), kind="vulnerabilities"
+    )
+
+    assert "Secrets in files: 1" in team.read(team.request(version), team.cai)
 
 
 def test_unreachable_kev_leaves_only_exploitation_unknown(world, mirror, find, client):
