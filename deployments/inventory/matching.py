@@ -110,7 +110,7 @@ def resolve_aliases(wanted: Sequence[str], user: User) -> Aliases:
     advisories = {name for name in wanted if not name.startswith("CVE-")}
     feeds = fetch_rows(_ADVISORIES_SQL, [list(wanted)])
     published = feeds[0][0] if feeds else []
-    with_cve = set()
+    with_cve: set[str] = set()
     for reported_id, names, *_ in (*stated.values_list("reported_id", "identifiers"), *published):
         cve_count = sum(name.startswith("CVE-") for name in names)
         if cve_count <= 1 or reported_id.upper() in advisories:

@@ -243,14 +243,10 @@ def _build_facts(scan: VulnerabilityScan) -> dict[str, Json]:
         "findings": [_build_finding_facts(finding) for finding in findings[:_MAX_LISTED_FINDINGS]],
         "findings_left_out": max(0, len(findings) - _MAX_LISTED_FINDINGS),
     }
-    if scan.suppressed is not None:
-        facts["suppressed"] = scan.suppressed
-    if scan.packages is not None:
-        facts["packages"] = scan.packages
+    optional = {"suppressed": scan.suppressed, "packages": scan.packages, "secrets": scan.secrets}
+    facts |= {name: count for name, count in optional.items() if count is not None}
     if scan.reports_exploited:
         facts["known_exploited"] = sum(finding.is_exploited for finding in findings)
-    if scan.secrets is not None:
-        facts["secrets"] = scan.secrets
     if scan.secrets and scan.inconclusive_reason:
         facts["secrets_without_scan"] = scan.secrets
     if scan.database_at:

@@ -112,5 +112,5 @@ def test_vector_gives_the_severity(build, vector, severity):
 
 
 def test_tag_value_sbom_names_the_alternative():
-    with pytest.raises(EvidenceRejected, match="tag-value SBOM.*SPDX JSON"):
+    with pytest.raises(EvidenceRejected, match=r"tag-value SBOM.*SPDX JSON"):
         detect_report_kind(io.BytesIO(b"## Document\nSPDXVersion: SPDX-2.2\n"), limit=LIMIT)
