@@ -1,6 +1,6 @@
 """Why the advisory feeds cannot rule out a vulnerability in a running artifact."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -15,14 +15,15 @@ TEMPORARY_GAPS: Final = {GapCode.PENDING: "feed_pending", GapCode.STALE: "feed_s
 LIMITED_FEED_GAPS: Final = frozenset({GapCode.FIXES_ONLY, GapCode.END_OF_LIFE})
 MATCH_GAPS: Final = frozenset({GapCode.UNCERTAIN_VERSION, GapCode.MISSING_RECORD})
 """Like those of limited feeds, these concern only some vulnerabilities."""
+_SCAN: Final = "Upload a scan, and search by package."
 _REMEDIES: Final = {
     GapCode.STALE: "Ask an administrator to check the feed.",
-    GapCode.UNSUPPORTED_ECOSYSTEM: "Upload a scan, and search by package.",
-    GapCode.UNSUPPORTED_RELEASE: "Upload a scan, and search by package.",
+    GapCode.UNSUPPORTED_ECOSYSTEM: _SCAN,
+    GapCode.UNSUPPORTED_RELEASE: _SCAN,
     GapCode.NO_SOURCE_PACKAGES: "Generate the SBOM with Syft or Trivy.",
     GapCode.UNCERTAIN_VERSION: "Compare it with the advisory yourself.",
     GapCode.UNREADABLE_NAME: "Generate the SBOM from the package manager's files.",
-    GapCode.FIXES_ONLY: "Upload a scan, and search by package.",
+    GapCode.FIXES_ONLY: _SCAN,
     GapCode.END_OF_LIFE: "Move to a supported release.",
     GapCode.MISSING_RECORD: "Upgrade to the fix that it listed, or remove the package.",
 }
@@ -47,12 +48,19 @@ def rate_coverage(gaps: Collection[Gap], *, lacks_sbom: bool) -> FeedCoverage:
     return FeedCoverage.UNCERTAIN if codes else FeedCoverage.COMPLETE
 
 
-def describe_gaps(gaps: Collection[Gap]) -> list[Doubt]:
+def describe_gaps(
+    gaps: Collection[Gap], remedies: Mapping[GapCode, str] = _REMEDIES
+) -> list[Doubt]:
     """Return one doubt for each kind of gap, with its remedy."""
     doubts = []
     for code in sorted({gap.code for gap in gaps}):
         subjects = sorted({gap.subject for gap in gaps if gap.code == code} - {""})
         message = f"{code.label}: {join_first(subjects)}." if subjects else f"{code.label}."
-        message = f"{message} {_REMEDIES.get(code, '')}".strip()
+        message = f"{message} {remedies.get(code, '')}".strip()
         doubts.append(Doubt(TEMPORARY_GAPS.get(code, code.value), message))
     return doubts
+
+
+def describe_finding_gaps(gaps: Collection[Gap]) -> list[Doubt]:
+    """Return the same without the advice to scan or search, which closes no finding."""
+    return describe_gaps(gaps, {code: text for code, text in _REMEDIES.items() if text != _SCAN})

@@ -14,7 +14,7 @@ from deployments.advisories.ecosystems import find_scope, list_feeds
 from deployments.advisories.listings import load_listings
 from deployments.advisories.states import GapCode, MatchReason, MatchStatus
 from deployments.inventory.coverage import SBOM, find_gaps
-from deployments.inventory.feed_coverage import TEMPORARY_GAPS, describe_gaps
+from deployments.inventory.feed_coverage import TEMPORARY_GAPS, describe_finding_gaps
 from deployments.inventory.feed_matches import FeedMatch, build_package_key
 from deployments.inventory.findings import is_suppressed_by_vex
 from deployments.inventory.running import Doubt, RunningArtifact, get_artifacts_in
@@ -111,7 +111,7 @@ class FindingResolver:
         doubts = [
             *find_gaps(item, SBOM, self.now),
             *(doubt for doubt in item.doubts if doubt.code != "live_state_unknown"),
-            *describe_gaps([gap for gap in gaps if _hides_package(gap, finding, feeds)]),
+            *describe_finding_gaps([gap for gap in gaps if _hides_package(gap, finding, feeds)]),
         ]
         if doubts:
             return doubts
@@ -121,7 +121,7 @@ class FindingResolver:
             ecosystem = finding.facts["ecosystem"]
             message = f"The SBOM lists no {ecosystem} packages at all. Check that it is complete."
             return [Doubt("incomplete", message)]
-        return describe_gaps(
+        return describe_finding_gaps(
             [gap for gap in gaps if gap.code == GapCode.UNREADABLE_NAME and gap.scope.feed in feeds]
         )
 
@@ -135,7 +135,9 @@ class FindingResolver:
             return [Doubt("incomplete", message)]
         if scope.build_key(row.name) in self._listings[finding.facts["vulnerability"]].keys:
             return []
-        return describe_gaps([g for g in gaps if g.code in _RELEASE_GAPS and g.scope == scope])
+        return describe_finding_gaps(
+            [g for g in gaps if g.code in _RELEASE_GAPS and g.scope == scope]
+        )
 
     def _get_components(self, item: RunningArtifact, finding: Finding) -> list[_Component]:
         """Return the components that are, or may be, the finding's package."""
