@@ -17,6 +17,7 @@ from catalog.artifacts.claims import has_claimed_source, is_confirmed_ci, replac
 from catalog.artifacts.commits import get_commit_people, validate_commits
 from catalog.artifacts.creation import announce_artifact
 from catalog.artifacts.definitions import clean_definition
+from catalog.artifacts.folders import build_file_list, check_exclusions, check_same_exclusions
 from catalog.artifacts.identity import READ_BY_DIGEST, strip_image_reference
 from catalog.artifacts.job_source import find_contradicting_commit
 from catalog.artifacts.rebuild_labels import parse_build_label
@@ -70,6 +71,8 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     uri: str = "",
     file_name: str = "",
     platform_digests: Mapping[str, str] | None = None,
+    files: Sequence[Any] = (),
+    exclude: Sequence[str] | None = None,
     repository: str = "",
     commit: str = "",
     authors: Sequence[Author] = (),
@@ -97,6 +100,8 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     Args:
         definition: the content of a prompt or hosted model, from which the digest is computed.
         platform_digests: from the image's index in the registry, never from the caller's input.
+        files: the path, size and SHA-256 of every file in a folder.
+        exclude: patterns for the paths of a folder that snapshots do not compare.
         authors: the authors of all commits since the last release.
         authors_since: the last release's commit.
         starting_commit: for the first version from an old repository; see
@@ -109,15 +114,16 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         paths: the repository paths that the authors and commits are limited to, if any.
         tag_object: see ``catalog.artifacts.job_source``.
         truncated: whether the available history does not reach ``authors_since``.
-        rebuild: register another digest or address for the same label and commit under a derived label.
+        rebuild: register another digest, address or exclusions for the same label and commit under a
+            derived label.
 
     Raises:
         NotPermitted: without ``register_artifact`` in the project.
         InvalidInput: a field is invalid, the history is truncated, or the paths are narrower than
             the project's source paths.
         DigestConflict: the label is registered with another digest.
-        Conflict: the artifact kind, the version's source or the starting commit differs from the
-            stored one.
+        Conflict: the artifact kind, the version's source or exclusions, or the starting commit
+            differs from the stored one.
     """
     require_permission(Permission.REGISTER_ARTIFACT, by, project)
     document, digest = clean_definition(kind, definition, digest)
@@ -129,6 +135,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         uri=uri,
         file_name=file_name if kind in {ArtifactKind.PACKAGE, ArtifactKind.FILE} else "",
         platform_digests=dict(platform_digests or {}),
+        excluded_paths=check_exclusions(kind, exclude or ()),
         repository=repository,
         commit=commit,
         authors_since=authors_since,
@@ -142,6 +149,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     commit_list = _validate(new_artifact, new_version, authors, commits, truncated=truncated)
     outside_list, errors = validate_commits(outside_commits, "outside_commits")
     raise_if_errors(errors)
+    file_list = build_file_list(new_version, files) if files else None
     add_earlier_authors(new_version, earlier_authors)
     _add_commit_authors(new_version, commit_list, is_earlier=True)
     if new_version.starting_commit:
@@ -163,12 +171,17 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     existing = _find_existing_version(new_version)
     if existing and rebuild:
         existing = _prepare_rebuild(new_version, history, existing)
+    if existing and exclude is not None:
+        check_same_exclusions(existing, new_version)
     if existing:
         _repeat_registration(existing, new_version, history, by)
         return existing, False
     new_version.save()
     if document:
         Definition.objects.create(version=new_version, document=document)
+    if file_list:
+        file_list.version = new_version
+        file_list.save(force_insert=True)
     record(
         CatalogEvent.ARTIFACT_VERSION_REGISTERED,
         subject=new_version,
@@ -209,7 +222,10 @@ def _prepare_rebuild(
     of_commit = [row for row in builds if row.commit == named.commit]
     usable = select_usable_builds(of_commit, get_version_origin, new_version.registered_by)
     previous = usable[-1] if usable else named
-    if previous.digest == new_version.digest and not _has_other_address(new_version, previous):
+    is_same = previous.digest == new_version.digest and (
+        previous.excluded_paths == new_version.excluded_paths
+    )
+    if is_same and not _has_other_address(new_version, previous):
         return previous
     if not new_version.commit or new_version.commit != named.commit:
         message = (
@@ -268,6 +284,7 @@ def _save_history(version: ArtifactVersion, history: CommitList) -> dict[str, An
         "starting_commit",
         "source_paths",
         "platform_digests",
+        "excluded_paths",
         "file_name",
         "token_commit",
     )

@@ -14,11 +14,17 @@ from catalog.actions.register_by_tag import register_by_tag
 from catalog.api.endpoint import BaseApiView
 from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
 from catalog.api.openapi import api_operation
-from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.api.strict import (
+    BoundedListField,
+    StrictCharField,
+    StrictChoiceField,
+    StrictSerializer,
+)
 from catalog.artifacts.authors import MAX_AUTHORS
 from catalog.artifacts.claims import is_confirmed_ci
 from catalog.artifacts.commits import MAX_CHANGED_PATHS, MAX_COMMITS, MAX_OTHER_COMMITS
 from catalog.artifacts.definitions import DEFINED_KINDS
+from catalog.artifacts.folders import MAX_EXCLUSIONS, MAX_FILES
 from catalog.artifacts.source_paths import MAX_COUNTED_PATHS, MAX_PATH_LENGTH
 from catalog.errors import DomainError, NotFound
 from catalog.models import ArtifactKind, ArtifactVersion, User, UserKind
@@ -184,6 +190,19 @@ class NewArtifactVersionSerializer(StrictSerializer):
         required=False,
         help_text="The full name of a package or file, if `artifact` omits its version. Gates match both.",
     )
+    files = BoundedListField(
+        required=False,
+        max_length=MAX_FILES,
+        help_text="For a folder: the `path`, `size` and `sha256` of every file. They must have the digest. "
+        "Snapshots use them to name the files that differ.",
+    )
+    exclude = BoundedListField(
+        child=StrictCharField(max_length=200, trim_whitespace=False),
+        required=False,
+        max_length=MAX_EXCLUSIONS,
+        help_text="For a folder: the paths that snapshots do not compare, in the syntax of `when.paths` "
+        "in approval rules. Without `files`, they must match no file that the digest covers.",
+    )
     rebuild = serializers.BooleanField(
         required=False,
         help_text="If the label has another digest or address from the same commit, register this "
@@ -223,6 +242,10 @@ class ArtifactVersionSerializer(serializers.Serializer[Any]):
     )
     uri = serializers.CharField()
     file_name = serializers.CharField()
+    exclude = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="The paths of a folder that snapshots do not compare.",
+    )
     source = SourceResponseSerializer()  # type: ignore[assignment]  # shadows Field.source
     registered_by = serializers.CharField()
     registered_at = serializers.DateTimeField()
@@ -266,6 +289,7 @@ class ArtifactVersionsView(BaseApiView):
     queryset = ArtifactVersion.objects.none()
     filterset_class = ArtifactVersionFilter
     required_scope = Scope.ARTIFACTS
+    max_body_bytes = 24 * 1024 * 1024  # for the files of a folder
 
     @api_operation(
         "artifact versions",
@@ -371,6 +395,7 @@ VERSION_LIST_QUERY: Final = JsonListQuery(
         ) END,
         'uri', v.uri,
         'file_name', v.file_name,
+        'exclude', v.excluded_paths,
         'source', json_build_object(
             'repository', v.repository, 'commit', v.commit, 'authors', v.authors,
             'authors_since', v.authors_since, 'starting_commit', v.starting_commit,

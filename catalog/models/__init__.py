@@ -7,6 +7,7 @@ from catalog.models.config_change import ConfigChange, ConfigChangeState
 from catalog.models.confirmable import Confirmable
 from catalog.models.definition import Definition
 from catalog.models.derived import StaleMark, TableComparison
+from catalog.models.file_list import FileList
 from catalog.models.image_check import ImageCheck, ImageCheckResult
 from catalog.models.invitation import Invitation
 from catalog.models.membership import Membership, Role, SyncedTeamMember, Team
@@ -46,6 +47,7 @@ __all__ = [
     "Deputy",
     "Environment",
     "EnvironmentUserObjectPermission",
+    "FileList",
     "Identity",
     "IdentityClaim",
     "IdentityKind",

@@ -116,6 +116,8 @@ class ArtifactVersion(Confirmable):
 
     Only ever read from the registry, and checked against ``digest``.
     """
+    excluded_paths = models.JSONField(default=list, db_default=[], blank=True)
+    """Patterns for the paths of a folder that snapshots do not compare. The digest covers them."""
     repository = models.CharField(max_length=500, blank=True)
     commit = models.CharField(max_length=64, blank=True)
     token_commit = models.CharField(max_length=64, blank=True, default="", db_default="")

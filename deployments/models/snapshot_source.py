@@ -13,6 +13,8 @@ from catalog.models import Environment
 DEFAULT_INTERVAL_SECONDS: Final = 3600
 MAX_INTERVAL_SECONDS: Final = 7 * 24 * 3600
 MAX_LATENESS: Final = timedelta(minutes=6)
+SET_INTERVAL_ACTION: Final = "set_source_interval"
+RETIRE_ACTION: Final = "retire_source"
 
 SOURCE_NAME_VALIDATOR: Final = RegexValidator(
     r"^[A-Za-z0-9][A-Za-z0-9._:/@-]{0,99}\Z",
@@ -45,6 +47,10 @@ class SnapshotSource(models.Model):
 
     Each has the ID of the last deployment that the source has seen complete, or 0.
     """
+    unverified = models.JSONField(default=dict, db_default={}, blank=True)
+    """Why items of the last report could not be verified, by their name in ``images``."""
+    platform_candidates = models.JSONField(default=dict, db_default={}, blank=True)
+    """By artifact, the digests that may be its platforms. See ``deployments.sources.platforms``."""
     retired_at = models.DateTimeField(null=True, blank=True)
 
     objects = SnapshotSourceQuerySet.as_manager()

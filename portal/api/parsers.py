@@ -37,9 +37,10 @@ class StrictJSONParser(BaseParser):
 
         Raises:
             ParseError: The body is not strict JSON. The message gives the reason and position.
-            RequestTooLarge: The body is larger than 2 MB.
+            RequestTooLarge: The body is larger than 2 MB, or the view's ``max_body_bytes``.
         """
-        return parse_strict_json(read_body_with_limit(stream, limit=MAX_JSON_BODY_BYTES))
+        limit = getattr((parser_context or {}).get("view"), "max_body_bytes", MAX_JSON_BODY_BYTES)
+        return parse_strict_json(read_body_with_limit(stream, limit=limit))
 
 
 def read_body_with_limit(stream: IO[bytes], *, limit: int) -> bytes:

@@ -81,15 +81,19 @@ def _choose_rebuild_label(
         return label
     builds = load_release_builds(project.pk, base)
     usable = select_usable_builds(builds, get_release_origin, by)
-    contents = {(row.artifact_id, row.digest, row.uri) for row in rebuilt}
+    contents = set(map(_identify_build, rebuilt))
     for release in reversed(usable):
         items = set(release.artifact_versions.all())
-        is_unchanged = contents <= {(row.artifact_id, row.digest, row.uri) for row in items}
+        is_unchanged = contents <= set(map(_identify_build, items))
         if items == set(versions) or (release == usable[-1] and is_unchanged):
             return release.version
     number = max(parse_build_label(row.version).number for row in rebuilt)
     after = [str(BuildLabel(base, number - 1)), *(row.version for row in usable)]
     return str(get_next_label(base, [row.version for row in builds], after=after))
+
+
+def _identify_build(version: ArtifactVersion) -> tuple[object, ...]:
+    return version.artifact_id, version.digest, version.uri, *version.excluded_paths
 
 
 def store_items(release: Release, items: Sequence[ReleaseItem]) -> None:

@@ -67,6 +67,7 @@ class _MessageValues(TypedDict, total=False):
     others: object
     overdue: object
     parts: object
+    patterns: object
     problem: object
     rating: object
     registry: object

@@ -50,7 +50,7 @@ _ITEM_FIELDS: Final = (
     "artifact_version__artifact__name", "artifact_version__artifact__kind",
     "artifact_version__artifact__project_id", "artifact_version__platform_digests",
     "artifact_version__uri", "artifact_version__artifact__registry_name",
-    "artifact_version__artifact__registry_names",
+    "artifact_version__artifact__registry_names", "artifact_version__excluded_paths",
 )  # fmt: skip
 
 _RESULT_FIELDS: Final = ("change_request_id", "item_id", "name", "outcome", "detail", "params")

@@ -191,6 +191,12 @@ class Risk(ReasonCode):
         Actor.APPROVER,
         "Check the content at the URI.",
     )
+    WIDER_EXCLUSIONS = (
+        "wider_exclusions",
+        "Snapshots will ignore paths of a folder that the deployed version does not exclude.",
+        Actor.APPROVER,
+        "Check that these paths cannot contain code or configuration.",
+    )
     DOWNGRADE = "downgrade", "It replaces a newer version.", *_CHECK_VERSIONS
     BUILT_LATER = "built_later", "It replaces a version that was built later.", *_CHECK_VERSIONS
     REMOVED_COMMITS = "removed_commits", "It removes deployed commits.", *_CHECK_VERSIONS

@@ -22,6 +22,8 @@ ACCEPTED_BY_REQUESTER: Final[Mapping[str, frozenset[str]]] = {
     Risk.SELF_SERVICE: _NEVER,
     Risk.SKIPPED_PREREQUISITE: _NEVER,
     Risk.UNDOES_LATER_CHANGE: _NEVER,
+    # It weakens drift detection.
+    Risk.WIDER_EXCLUSIONS: _NEVER,
     # The policy lets an emergency change alter anything.
     Risk.SIDE_EFFECT: _EMERGENCY,
     Risk.GUARDED_PATHS: _ROLLBACK | _EMERGENCY,

@@ -29,6 +29,7 @@ from releases.rules.risks.compatibility import (
 )
 from releases.rules.risks.discussion import find_open_comments, find_unmet_conditions
 from releases.rules.risks.earlier_requests import find_in_earlier_requests, find_rollbacks_elsewhere
+from releases.rules.risks.exclusions import find_wider_exclusions
 from releases.rules.risks.gates import (
     find_gate_warnings,
     find_manual_evidence,
@@ -106,6 +107,7 @@ class ChangeRisks(FactGroup):
             *find_overwritten_changes(context),
             *find_partial_rollback(context),
             *find_retired_artifacts(context),
+            *find_wider_exclusions(context),
             *find_skipped_path_rules(context),
             *find_in_earlier_requests(context),
             *find_refused_commits(context),
