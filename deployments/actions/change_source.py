@@ -1,9 +1,7 @@
 """Change the interval of a snapshot source, or retire it."""
 
 from collections.abc import Mapping
-from typing import Any, Final
-
-from django.utils import timezone
+from typing import Any
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
@@ -15,17 +13,15 @@ from catalog.protection.review import cancel_proposals, require_second_approver,
 from common.governance import Safeguard, governed
 from deployments.actions.report_snapshot import require_reporter
 from deployments.audit_events import DeploymentEvent
-from deployments.findings.transitions import close_finding
-from deployments.models.snapshot_source import SnapshotSource
+from deployments.models.snapshot_source import RETIRE_ACTION, SET_INTERVAL_ACTION, SnapshotSource
 from deployments.sources.detection import get_source_findings
 from deployments.sources.live_state import combine_reports
+from deployments.sources.pool import record_retirement
 from deployments.status.observation import end_observation
-
-_SET_INTERVAL: Final = "set_source_interval"
 
 
 @governed(Safeguard.SECOND_PERSON)
-@reviewed_action(_SET_INTERVAL)
+@reviewed_action(SET_INTERVAL_ACTION)
 def set_source_interval(source: SnapshotSource, *, seconds: int, by: User) -> SnapshotSource:
     """Set how often the source has to report.
 
@@ -49,7 +45,7 @@ def set_source_interval(source: SnapshotSource, *, seconds: int, by: User) -> Sn
             {"interval in seconds": seconds},
         )
     source.save(update_fields=["interval_seconds"])
-    cancel_proposals(_SET_INTERVAL, source, "The source's interval has changed.")
+    cancel_proposals(SET_INTERVAL_ACTION, source, "The source's interval has changed.")
     record(
         DeploymentEvent.SOURCE_CHANGED,
         subject=environment,
@@ -62,7 +58,7 @@ def set_source_interval(source: SnapshotSource, *, seconds: int, by: User) -> Sn
 
 
 @governed(Safeguard.SECOND_PERSON)
-@reviewed_action("retire_source")
+@reviewed_action(RETIRE_ACTION)
 def retire_source(source: SnapshotSource, *, reason: str, by: User) -> SnapshotSource:
     """Stop expecting reports from the source, and close its findings. Another report adds it anew.
 
@@ -76,8 +72,7 @@ def retire_source(source: SnapshotSource, *, reason: str, by: User) -> SnapshotS
     require_permission(Permission.MANAGE_PROJECT, by, environment.project)
     reason = check_reason(reason, required_message="Enter a reason for retiring the source.")
     source = _reload(source, environment)
-    findings = get_source_findings(source)
-    changes = findings.exclude(facts__has_key="is_there").order_by("pk")
+    changes = get_source_findings(source).exclude(facts__has_key="is_there").order_by("pk")
     _review(
         environment,
         f"Retire the snapshot source {source} in {environment}",
@@ -85,19 +80,10 @@ def retire_source(source: SnapshotSource, *, reason: str, by: User) -> SnapshotS
         {"state": "retired", "reason": reason},
     )
     combine_reports(environment)  # records a gap that has begun
-    source.retired_at = timezone.now()
-    source.save(update_fields=["retired_at"])
-    record(
-        DeploymentEvent.SOURCE_RETIRED,
-        subject=environment,
-        by=by,
-        private={"reason": reason},
-        source=source.name,
-    )
-    message = f"The source {source} was retired."
-    cancel_proposals(_SET_INTERVAL, source, message)
-    for finding in findings:
-        close_finding(finding, message)
+    source.refresh_from_db(fields=["retired_at"])
+    if source.retired_at:  # other sources had replaced it
+        return source
+    message = record_retirement(source, reason=reason, by=by)
     if environment.snapshot_sources.active().exists():
         combine_reports(environment)
     else:

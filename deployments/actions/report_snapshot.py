@@ -16,6 +16,7 @@ from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
 from common.governance import Exemption, Safeguard, governed
 from deployments.audit_events import DeploymentEvent
+from deployments.findings.pending import Detection
 from deployments.findings.sidecars import get_allowed_sidecars
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Target
@@ -28,13 +29,16 @@ from deployments.models.target import find_target
 from deployments.observation.location import accepts_snapshots
 from deployments.sources.attribution import Attribution, ReportedItem
 from deployments.sources.detection import (
+    add_differing_files,
     compare_report,
+    describe_files,
     find_allowed_images,
     get_source_findings,
     update_findings,
 )
 from deployments.sources.live_state import combine_reports
 from deployments.sources.rollouts import find_rollout_digests
+from deployments.sources.unverified import explain_unverified, store_items
 from models_registry.models import FindingState
 
 MAX_SOURCES: Final = 200
@@ -48,6 +52,7 @@ class RecordedReport(NamedTuple):
     """Why the environment's live state is unknown, if it is."""
     differences: list[str]
     """The titles and places of the report's findings, without accepted risks."""
+    unverified: list[str]
 
 
 @governed(Exemption.RESULTS)
@@ -66,7 +71,7 @@ def report_snapshot(
     Args:
         interval_seconds: applies only to a new source, as far as it needs no review. See
             ``set_source_interval``.
-        dry_run: only return the differences.
+        dry_run: return the same result, but roll everything back.
 
     Raises:
         NotPermitted: ``by`` may not report for the environment.
@@ -84,33 +89,42 @@ def report_snapshot(
     row.reported_at, row.reported_by = timezone.now(), by
     rollouts, allowed_before = find_rollout_digests(row), find_allowed_images(row)
     approved = get_deployed_state(environment.pk).by_artifact
-    images = Attribution(
-        row, items, approved, rollouts, get_allowed_sidecars(target)
-    ).build_images()
-    row.images = [image.as_json() for image in images]
-    detected, why_not = compare_report(row, approved, rollouts, allowed_before, changed_after), ""
-    if not dry_run:
-        if not row.pk:
-            seconds = row.interval_seconds
-            record(
-                DeploymentEvent.SOURCE_ADDED,
-                subject=environment,
-                by=by,
-                source=source,
-                seconds=seconds,
-            )
-        row.is_confirmed = not by.confirmation_ids
-        row.save()
-        why_not = combine_reports(environment)
-        update_findings(row, approved, detected)
-    accepted = get_source_findings(row).filter(state=FindingState.ACCEPTED)
-    places = set(accepted.values_list("place", flat=True))
-    differences = [
+    attribution = Attribution(row, items, approved, rollouts, get_allowed_sidecars(target))
+    found = attribution.build_images()
+    store_items(row, found, attribution.registered, approved, rollouts)
+    comparisons = {image.place: item.comparison for image, item in found if item.comparison}
+    detected = compare_report(row, approved, rollouts, allowed_before, changed_after)
+    detected = list(add_differing_files(detected, comparisons))
+    _save_source(row, by)
+    update_findings(row, approved, detected)
+    why_not = combine_reports(environment)
+    report = RecordedReport(row, why_not, _list_differences(row, detected), explain_unverified(row))
+    transaction.set_rollback(dry_run)
+    return report
+
+
+def _save_source(source: SnapshotSource, by: User) -> None:
+    if not source.pk:
+        record(
+            DeploymentEvent.SOURCE_ADDED,
+            subject=source.environment,
+            by=by,
+            source=source.name,
+            seconds=source.interval_seconds,
+        )
+    source.is_confirmed = not by.confirmation_ids
+    source.save()
+
+
+def _list_differences(source: SnapshotSource, detected: Sequence[Detection]) -> list[str]:
+    findings = get_source_findings(source).filter(state=FindingState.ACCEPTED)
+    accepted = set(findings.values_list("kind", "place"))
+    return [
         f"{kind.title}: {problem.location}"
+        + (f": {describe_files(problem.details, limit=20)}" if problem.details else "")
         for kind, problem in detected
-        if problem.location not in places
+        if (kind.name, problem.location) not in accepted
     ]
-    return RecordedReport(row, why_not, differences)
 
 
 @governed(Safeguard.SYSTEM_ONLY)

@@ -10,7 +10,9 @@ from rest_framework.response import Response
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
+    BoundedListField,
     StrictCharField,
+    StrictChoiceField,
     StrictDateTimeField,
     StrictIntegerField,
     StrictSerializer,
@@ -18,13 +20,16 @@ from catalog.api.strict import (
 from catalog.models import TokenScope as Scope
 from catalog.models.artifact import DIGEST
 from deployments.actions.change_source import set_source_interval
-from deployments.actions.report_snapshot import report_snapshot
+from deployments.actions.report_snapshot import report_snapshot, require_reporter
 from deployments.api.environments import SeenImageSerializer
 from deployments.models import Snapshot
 from deployments.models.snapshot_source import MAX_INTERVAL_SECONDS, SOURCE_NAME_VALIDATOR
-from deployments.sources.attribution import ReportedItem
+from deployments.runner.image_check import read_deployed_platforms
+from deployments.sources.attribution import FolderComparison, ReportedItem
 
 MAX_REPORTED_ITEMS: Final = 1000
+MAX_REPORTED_FILES: Final = 10_000
+MAX_DIFFERING_FILES: Final = 50
 
 
 class ImageThenSerializer(SeenImageSerializer):
@@ -71,9 +76,36 @@ class ReportedFileSerializer(StrictSerializer):
     )
 
 
+class DifferingFileSerializer(StrictSerializer):
+    """A file that differs from the deployed version."""
+
+    change = StrictChoiceField(["added", "changed", "missing"])
+    path = StrictCharField(max_length=300, trim_whitespace=False)
+
+
+class FolderComparisonSerializer(StrictSerializer):
+    """How a folder differs from the files that `snapshots/folders/` returns."""
+
+    artifact = StrictCharField(max_length=200)
+    total = StrictIntegerField(max_value=10**9, help_text="The number of differing files.")
+    files = BoundedListField(
+        child=DifferingFileSerializer(), allow_empty=False, max_length=MAX_DIFFERING_FILES
+    )
+
+
 class ReportedArtifactSerializer(ReportedFileSerializer):
     """An image, file or folder that runs."""
 
+    digest = StrictCharField(
+        validators=[DIGEST], required=False, help_text="Required unless there is an `error`."
+    )
+    error = StrictCharField(
+        max_length=500,
+        required=False,
+        help_text="Why the digest is missing, or covers only a part of the folder. The item is then not "
+        "verified.",
+    )
+    comparison = FolderComparisonSerializer(required=False)
     other_digests = serializers.ListField(
         child=StrictCharField(validators=[DIGEST]),
         required=False,
@@ -84,6 +116,14 @@ class ReportedArtifactSerializer(ReportedFileSerializer):
         required=False,
         help_text="The files of a folder. They are used instead of it if any of them is an artifact.",
     )
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        if not attrs.keys() & {"digest", "error"}:
+            raise serializers.ValidationError({"digest": ["This field is required."]}, "required")
+        if len(attrs.get("files", ())) >= MAX_REPORTED_ITEMS:
+            message = f"List fewer than {MAX_REPORTED_ITEMS} files, or only the folder's digest."
+            raise serializers.ValidationError({"files": [message]})
+        return attrs
 
 
 class SnapshotReportSerializer(StrictSerializer):
@@ -102,9 +142,13 @@ class SnapshotReportSerializer(StrictSerializer):
 
     def to_internal_value(self, data: Any) -> Any:
         """Count the items first, because validating them takes much longer."""
-        if _count_items(data, "artifacts", "files", "other_digests") > MAX_REPORTED_ITEMS:
+        if (
+            _count_items(data, "artifacts", "other_digests") > MAX_REPORTED_ITEMS
+            or _count_items(data, "artifacts", "files") > MAX_REPORTED_FILES
+        ):
             message = (
-                f"A snapshot can have at most {MAX_REPORTED_ITEMS} items. Use several sources."
+                f"A snapshot can have at most {MAX_REPORTED_ITEMS} items, and {MAX_REPORTED_FILES} "
+                "with the files of its folders. Use several sources."
             )
             raise serializers.ValidationError({"artifacts": [message]})
         return super().to_internal_value(data)
@@ -122,6 +166,9 @@ class SnapshotReceiptSerializer(serializers.Serializer[Any]):
     differences = serializers.ListField(
         child=serializers.CharField(), help_text="The report's findings, without accepted risks."
     )
+    unverified = serializers.ListField(
+        child=serializers.CharField(), help_text="The report's items that could not be compared."
+    )
 
 
 def _count_items(data: Any, key: str, *nested: str) -> int:
@@ -134,9 +181,8 @@ def _count_items(data: Any, key: str, *nested: str) -> int:
 def _build_item(fields: dict[str, Any]) -> ReportedItem:
     uri = re.sub(r"(?<=://)[^/]*@(?!sha256:)|\?.*", "", fields.get("uri", ""))
     files = list(map(_build_item, fields.get("files", ())))
-    return ReportedItem(
-        fields["digest"], fields.get("artifact", ""), uri, files, fields.get("other_digests", ())
-    )
+    comparison = FolderComparison(**fields["comparison"]) if "comparison" in fields else None
+    return ReportedItem(**fields | {"uri": uri, "files": files, "comparison": comparison})
 
 
 class SnapshotsView(BaseApiView):
@@ -179,6 +225,9 @@ class SnapshotsView(BaseApiView):
         environment = self.get_environment(slug, name)
         fields = self.validate_body(SnapshotReportSerializer)
         items = list(map(_build_item, fields.pop("artifacts")))
+        if digests := {item.digest for item in items if item.repository}:
+            require_reporter(environment, self.caller)
+            read_deployed_platforms(environment, digests)
         report = report_snapshot(environment, items=items, **fields, by=self.caller)
         seconds = fields.get("interval_seconds", report.source.interval_seconds)
         if seconds != report.source.interval_seconds and not fields["dry_run"]:

@@ -44,6 +44,7 @@ from deployments.api.retirement import (
     UnarchiveProjectView,
 )
 from deployments.api.rollback import RollbackView, UnpinView
+from deployments.api.snapshot_folders import SnapshotFoldersView
 from deployments.api.snapshot_sources import RetireSourceView, SnapshotSourcesView
 from deployments.api.snapshots import SnapshotsView
 from deployments.api.stop import StopView
@@ -71,6 +72,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{ENVIRONMENT_PATH}unpin/", UnpinView.as_view()),
     path(f"{ENVIRONMENT_PATH}import/", ImportView.as_view()),
     path(f"{ENVIRONMENT_PATH}snapshots/", SnapshotsView.as_view()),
+    path(f"{ENVIRONMENT_PATH}snapshots/folders/", SnapshotFoldersView.as_view()),
     path(f"{ENVIRONMENT_PATH}snapshot-sources/", SnapshotSourcesView.as_view()),
     path(f"{ENVIRONMENT_PATH}snapshot-sources/<int:pk>/retire/", RetireSourceView.as_view()),
     path(f"{ENVIRONMENT_PATH}retire-artifact/", RetireArtifactView.as_view()),

@@ -10,6 +10,7 @@ from catalog.permissions import Permission
 from deployments.findings.adoptions import submit_adoption
 from deployments.findings.permissions import require_finding_permission
 from deployments.findings.registry import get_finding_kinds
+from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.live_state.rollback import plan_redeployment
 from deployments.models import Snapshot, Target
 from deployments.observation.objects import ObservedImage
@@ -54,6 +55,7 @@ def adopt_live_state(finding: Finding, *, reason: str, by: User) -> ChangeReques
         known = known.filter(version=label)
     version = known.select_related("artifact__project").first()
     if version is None:
+        run = get_deployed_state(environment.pk).by_artifact.get(artifact.name)
         version, _ = register_artifact_version(
             environment.project,
             artifact=artifact.name,
@@ -61,6 +63,8 @@ def adopt_live_state(finding: Finding, *, reason: str, by: User) -> ChangeReques
             version=f"seen-{digest.removeprefix('sha256:')[:12]}",
             digest=digest,
             uri=image,
+            # The reported digest of a folder leaves out what the deployed version excludes.
+            exclude=artifact.versions.get(pk=run.version_id).excluded_paths if run else None,
             by=by,
         )
     versions = [version, *_find_required_companions(environment, version)]

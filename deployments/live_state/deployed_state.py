@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from catalog.artifacts.identity import READ_BY_DIGEST
+from catalog.models import ArtifactKind
 from deployments.live_state.verification import DigestVerificationStatus
 
 
@@ -46,6 +48,11 @@ class DeployedArtifact:
     def digests(self) -> frozenset[str]:
         """The digests that a container of this version may report: the index's and each platform's."""
         return frozenset({self.digest, *self.platform_digests})
+
+    @property
+    def is_hosted(self) -> bool:
+        """Whether a host runs it. A dataset, chart, prompt or provider's model is stored elsewhere."""
+        return self.kind not in {ArtifactKind.DATASET, *READ_BY_DIGEST}
 
     def is_loaded_from(self, uri: str) -> bool:
         """Return whether a model server's URI is this version's. An S3 folder's URI gains a slash."""

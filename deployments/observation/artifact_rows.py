@@ -22,6 +22,8 @@ class ArtifactRow:
     @property
     def digest(self) -> str:
         """The observed digest, or else the approved one. Empty if the workload reports none."""
+        if self.image and self.image.is_unverified:
+            return self.image.image.partition("@")[2]
         source = self.image or self.approved
         return source.digest if source else ""
 
@@ -36,7 +38,8 @@ def build_artifact_rows(
         drifted: the artifacts with a drift finding.
     """
     observed = compare_with_approved(live_state, state) if live_state else []
-    is_known = live_state is not None and live_state.is_known
+    is_known = live_state is not None and (live_state.is_known or live_state.is_partial)
+    unverified = [match.image for match in observed if match.image.is_unverified]
     for version in state.applied:
         is_drifted = version.artifact in drifted
         matches = [match for match in observed if match.running == version]
@@ -45,7 +48,9 @@ def build_artifact_rows(
             if is_drifted and match.image.workload_kind != ReportedKind.ARTIFACT:
                 status = "drifted"
             yield ArtifactRow(version, match.image, status)
-        if not matches:
+        if own := [image for image in unverified if image.container == version.artifact]:
+            yield from (ArtifactRow(version, image, "not_compared") for image in own)
+        elif not matches:
             # A check at deployment says nothing about a workload that is not observed now.
             has_workload = version.kind == ArtifactKind.IMAGE or (
                 version.kind in SCHEMES and version.verified
@@ -54,7 +59,8 @@ def build_artifact_rows(
             status = "not_seen" if is_expected else version.verification.value
             yield ArtifactRow(version, None, "drifted" if is_drifted else status)
     for match in observed:
-        if match.running is None:
+        is_listed = match.image.is_unverified and match.image.container in state.by_artifact
+        if match.running is None and not is_listed:
             status = _get_unmatched_status(match, drifted) if is_known else "not_seen"
             yield ArtifactRow(None, match.image, status)
 
@@ -62,6 +68,8 @@ def build_artifact_rows(
 def _get_unmatched_status(match: ImageComparison, drifted: Collection[str]) -> str:
     """A reported version has a finding, unless a deployment or a later retirement explains it."""
     kind, name = match.image.workload_kind, match.image.container
+    if match.image.is_unverified:
+        return "not_compared"
     if kind == ReportedKind.SIDECAR:
         return "sidecar"
     if kind == ReportedKind.ARTIFACT and name not in drifted:

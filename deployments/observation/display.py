@@ -60,6 +60,8 @@ class LiveState:
     """Whether it comes from snapshot sources."""
     has_failed: bool = False
     """Whether ``why_not`` is a problem with the target, and not a wait for a reading or the watcher."""
+    is_partial: bool = False
+    """Whether the reports are current, but some of their items could not be verified."""
 
 
 def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
@@ -99,9 +101,11 @@ def live_state_from_snapshot(
         polled_at = target.polled_at if target else None
         is_outdated = polled_at and deployed_at and polled_at < deployed_at
         reason = stale or (NOT_READ_SINCE_DEPLOYMENT_MESSAGE if is_outdated else "")
+    images = tuple(ObservedImage(**image) for image in snapshot.images)
     return LiveState(
         at=snapshot.seen_at,
-        images=tuple(ObservedImage(**image) for image in snapshot.images),
+        images=images,
+        is_partial=stale == "" and any(image.is_unverified for image in images),
         is_known=not reason,
         why_not=reason,
         has_failed=has_failed,

@@ -63,6 +63,11 @@ class ObservedImage:
         """The location as display text."""
         return format_location(self.workload_kind, self.workload, self.container)
 
+    @property
+    def is_unverified(self) -> bool:
+        """Whether a source reported it, but it cannot be compared. A sidecar is never compared."""
+        return not self.digest and self.workload_kind in {ReportedKind.ARTIFACT, ReportedKind.OTHER}
+
     def as_json(self) -> dict[str, str]:
         """Serialize the image for a snapshot."""
         return {name: getattr(self, name) for name in self.__slots__}

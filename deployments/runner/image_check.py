@@ -3,6 +3,7 @@
 Only images in the project's own registries are checked. Call these functions outside a transaction.
 """
 
+from collections.abc import Collection, Sequence
 from datetime import timedelta
 from typing import Final
 
@@ -10,10 +11,12 @@ from django.db.models import QuerySet
 from django.utils import timezone
 
 from catalog.artifacts.registries import get_registries, locate_image, open_repository
-from catalog.models import ImageCheck, ImageCheckResult
+from catalog.models import ArtifactVersion, Environment, ImageCheck, ImageCheckResult, OciRegistry
 from common.db.compiled_query import compiled_query
 from common.oci.errors import ContentNotFound, RegistryError, RegistryUnavailable
 from common.oci.references import Reference
+from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.sources.platforms import select_unread_images
 from releases.actions.record_image_check import record_image_check
 from releases.context.dry_run import DryRunResult
 from releases.models import ChangeKind, ChangeRequest
@@ -53,11 +56,25 @@ def check_images_before_approval(change_request: ChangeRequest) -> tuple[DryRunR
     return DryRunResult.NO_ANSWER if is_outage else DryRunResult.REFUSED, message
 
 
+def read_deployed_platforms(environment: Environment, reported: Collection[str]) -> None:
+    """Check the images that were deployed before their registry was connected, unless they were reported."""
+    if registries := get_registries(environment.project_id):
+        deployed = [run.version_id for run in get_deployed_state(environment.pk).applied]
+        unread = select_unread_images().filter(pk__in=deployed).exclude(digest__in=reported)
+        _check_versions(unread, registries)
+
+
 def _check_images(change_request: ChangeRequest) -> list[ImageCheck]:
     registries = get_registries(change_request.project_id)
     if change_request.imported or not registries:  # an import pulls nothing
         return []
-    versions = change_request.release.artifact_versions.select_related("artifact").order_by("pk")
+    return _check_versions(change_request.release.artifact_versions.all(), registries)
+
+
+def _check_versions(
+    versions: QuerySet[ArtifactVersion], registries: Sequence[OciRegistry]
+) -> list[ImageCheck]:
+    versions = versions.select_related("artifact").order_by("pk")
     earlier = ImageCheck.objects.filter(version__in=versions, registry__in=registries)
     stored = earlier.select_related("version__artifact").in_bulk()
     outages: dict[str, RegistryUnavailable] = {}

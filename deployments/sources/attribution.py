@@ -16,21 +16,33 @@ from deployments.observation.objects import ObservedImage, ReportedKind
 _MAX_LABEL_LENGTH: Final = 90
 
 
+class FolderComparison(NamedTuple):
+    """How a folder differs from the deployed version of an artifact, according to its host."""
+
+    artifact: str
+    total: int
+    files: Sequence[Mapping[str, str]]
+    """The ``change`` and ``path`` of the first differing files."""
+
+
 class ReportedItem(NamedTuple):
     """An image, file or folder that a source has found."""
 
-    digest: str
+    digest: str = ""
     artifact: str = ""
     uri: str = ""
     files: "Sequence[ReportedItem]" = ()
     """The files of a folder."""
     other_digests: Sequence[str] = ()
     """Those of other manifests or indexes of the same image."""
+    error: str = ""
+    """Why the digest is missing, or covers only a part of the folder."""
+    comparison: FolderComparison | None = None
 
     @property
     def repository(self) -> str:
         """Empty unless it is an image."""
-        return _get_repository(self.uri)
+        return get_repository(self.uri)
 
     @property
     def name(self) -> str:
@@ -69,8 +81,8 @@ class Attribution:
             if image.workload_kind == ReportedKind.ARTIFACT and image.image
         }
 
-    def build_images(self) -> list[ObservedImage]:
-        """Return the report as a part of a snapshot."""
+    def build_images(self) -> list[tuple[ObservedImage, ReportedItem]]:
+        """Return each item as a part of a snapshot."""
         found = [(item, self._find_artifacts(item)) for item in self._expand_folders()]
         missing = set(self.source.artifacts).difference(*(names for _, names in found))
         # A new item that names no image repository can only be identified by what it has replaced.
@@ -82,19 +94,21 @@ class Attribution:
         unnamed = [
             names
             for item, names in found
-            if not (names or item.repository or item.files or item.digest in known)
+            if item.digest and not (names or item.repository or item.files or item.digest in known)
         ]
         if len(missing) == len(unnamed) == 1:
             unnamed[0].extend(missing)
-        return sorted({image for item, names in found for image in self._describe(item, names)})
+        return [(image, item) for item, names in found for image in self._describe(item, names)]
 
     def _expand_folders(self) -> Iterator[ReportedItem]:
         """A folder that contains artifacts stands for its files, unless it is a version itself."""
         for item in self.items:
-            if item.digest not in self.registered and any(map(self._find_artifacts, item.files)):
-                yield from item.files
-            else:
+            if item.digest in self.registered or not any(map(self._find_artifacts, item.files)):
                 yield item
+                continue
+            yield from item.files
+            if item.error:
+                yield ReportedItem(uri=item.uri, error=item.error)
 
     def _find_artifacts(self, item: ReportedItem) -> list[str]:
         """Several artifacts can have the same digest."""
@@ -105,11 +119,13 @@ class Attribution:
         if registered := self.registered.get(item.digest):
             return sorted(registered & self.approved.keys() or registered)[:1]
         for run in self.approved.values() if item.repository else ():
-            if _is_same_repository(item.repository, _get_repository(run.uri)):
+            if is_same_repository(item.repository, get_repository(run.uri)):
                 return [run.artifact]
         if self._is_sidecar(item):
             return []
         name = self.earlier.get(item.uri) or name or self.names.get(item.name)
+        if not name and item.comparison:
+            name = self.names.get(item.comparison.artifact)
         return [name] if name else []
 
     def _is_sidecar(self, item: ReportedItem) -> bool:
@@ -122,7 +138,7 @@ class Attribution:
         if not names:
             kind = ReportedKind.SIDECAR if self._is_sidecar(item) else ReportedKind.OTHER
             label = item.artifact or "".join(filter(str.isprintable, item.name)) or item.digest[:19]
-            names = [label[:_MAX_LABEL_LENGTH]]
+            names = [label[:_MAX_LABEL_LENGTH] or "unnamed"]
         for name in names:
             yield ObservedImage(kind.value, self.source.name, name, item.uri, item.digest)
 
@@ -146,7 +162,7 @@ def _choose_digest(item: ReportedItem, *preferred: Collection[str]) -> ReportedI
     return item._replace(digest=next(matches, item.digest))
 
 
-def _get_repository(uri: str) -> str:
+def get_repository(uri: str) -> str:
     reference = re.sub(r"\A(oci|docker|docker-pullable)://", "", uri).partition("@")[0]
     if "://" in reference or reference.startswith(("/", ".")):
         return ""
@@ -154,5 +170,5 @@ def _get_repository(uri: str) -> str:
     return path + slash + name.partition(":")[0]
 
 
-def _is_same_repository(one: str, other: str) -> bool:
+def is_same_repository(one: str, other: str) -> bool:
     return is_in_repositories(one, [other]) and is_in_repositories(other, [one])

@@ -3,13 +3,14 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
 from django.db.models import Q, QuerySet
 
 from catalog.models import ArtifactKind
-from common.text_lists import join_first
+from common.text_lists import join_first, join_with_and
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.kinds import drift, not_running, unapproved_image, unbound_workload
 from deployments.findings.leftovers import LEFT_BY, LeftoverAttribution
@@ -18,7 +19,8 @@ from deployments.findings.sync import sync_source_findings
 from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.objects import ObservedImage, ReportedKind, format_location
-from deployments.sources.attribution import get_reported_images, group_digests
+from deployments.sources.attribution import FolderComparison, get_reported_images, group_digests
+from deployments.sources.rollouts import get_expected_digests
 from models_registry.models import Finding
 
 _PLATFORM_ADVICE: Final = (
@@ -55,6 +57,27 @@ def compare_report(
     return sorted(detected, key=lambda detection: detection[0].position)
 
 
+def add_differing_files(
+    detected: Sequence[Detection], comparisons: Mapping[str, FolderComparison]
+) -> Iterator[Detection]:
+    """Name the files in each problem whose location has a comparison."""
+    for kind, problem in detected:
+        comparison = comparisons.get(problem.location)
+        if not (comparison and problem.unapproved and comparison.artifact == problem.artifact):
+            yield kind, problem
+            continue
+        details = {"files": list(comparison.files), "file_count": comparison.total}
+        message = f"{problem.message} Differing files: {describe_files(details, limit=3)}."
+        yield kind, replace(problem, message=message, details=details)
+
+
+def describe_files(details: Mapping[str, Any], *, limit: int) -> str:
+    """Return the first differing files of a problem, as in ``a.php (added) and 2 more``."""
+    names = [f"{file['path']} ({file['change']})" for file in details["files"][:limit]]
+    more = details["file_count"] - len(names)
+    return join_with_and([*names, f"{more} more"] if more > 0 else names)
+
+
 def find_allowed_images(source: SnapshotSource) -> set[ObservedImage]:
     """Return the items of the source's last report that were not a change made outside Gatehouse."""
     changed = set(
@@ -73,6 +96,9 @@ def update_findings(
     checked = Q(facts__snapshot_source=source.name)
     if not source.images and source.artifacts.keys() & approved.keys():
         checked &= Q(kind=not_running.KIND.name)  # the command that lists the items may have failed
+    unknown = {image.place for image in get_reported_images(source) if image.is_unverified}
+    if unknown := unknown - {problem.location for _, problem in detected}:
+        checked &= ~Q(place__in=unknown) | Q(facts__has_key="is_there")
     sync_source_findings(source.environment, approved, detected, checked)
 
 
@@ -93,9 +119,10 @@ def _detect_unapproved(
 ) -> Iterator[Detection]:
     groups = defaultdict(list)
     for image in get_reported_images(source):
-        name = image.container if image.workload_kind == ReportedKind.ARTIFACT else ""
-        expected = {*(approved[name].digests if name in approved else ()), *rollouts.get(name, ())}
-        if image.workload_kind != ReportedKind.SIDECAR and image.digest not in expected:
+        if image.workload_kind == ReportedKind.SIDECAR or image.is_unverified:
+            continue
+        if image.digest not in get_expected_digests(image, approved, rollouts):
+            name = image.container if image.workload_kind == ReportedKind.ARTIFACT else ""
             groups[image.place, name].append(image)
     for (_, name), images in groups.items():
         yield _classify(
@@ -119,9 +146,8 @@ def _classify(
         kind, facts["approved"] = drift.KIND if is_new else not_running.KIND, run.digest
         cause = "It was changed outside Gatehouse." if is_new else "A deployment left it behind."
         detail = f"{cause} The approved version is {_describe(run)}."
-        if run.kind == ArtifactKind.IMAGE and not (
-            run.platform_digests or source.artifacts.get(artifact)
-        ):
+        is_proven = run.platform_digests or source.artifacts.get(artifact) == run.deployment_id
+        if run.kind == ArtifactKind.IMAGE and not is_proven:
             detail += _PLATFORM_ADVICE
     elif artifact:
         kind, facts["approved"] = unapproved_image.KIND, ""

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
+from typing import Final
 
 from django.utils import timezone
 
@@ -17,7 +18,11 @@ from deployments.models import Deployment, Target
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.snapshots import take_snapshot
 from deployments.sources.attribution import get_reported_images, group_digests
+from deployments.sources.pool import SourcePool, record_retirement
+from deployments.sources.unverified import explain_unverified
 from deployments.sources.verification import record_verification
+
+_REPLACED_REASON: Final = "It stopped reporting, and other sources report its artifacts."
 
 
 def combine_reports(environment: Environment) -> str:
@@ -35,9 +40,15 @@ def combine_reports(environment: Environment) -> str:
     approved = state.by_artifact
     deployments = Deployment.objects.in_bulk({run.deployment_id for run in approved.values()})
     matching = {source: _update_artifacts(source, approved, deployments) for source in active}
+    pool = SourcePool(environment, active)
+    for source in filter(pool.is_replaced, active):
+        record_retirement(source, reason=_REPLACED_REASON, by=get_system_user())
+        del matching[source]
     # A source whose artifacts were all retired may stop reporting.
-    sources = [source for source in active if source.artifacts or not source.is_overdue] or active
-    why_not, since = _find_gap(sources, approved)
+    sources = [row for row in matching if row.artifacts or not row.is_overdue] or list(matching)
+    needed = [source for source in sources if not pool.has_successor(source)] or sources
+    since = min((source.due_at for source in needed if source.is_overdue), default=None)
+    why_not = _explain_gap(sources, pool, approved)
     images = [image for source in sources for image in get_reported_images(source)]
     if take_snapshot(environment, images, why_not, since=since) and since:
         record(
@@ -53,7 +64,7 @@ def combine_reports(environment: Environment) -> str:
     target = Target.objects.filter(environment=environment)
     target.update(
         polled_at=now,
-        reported_until=min(source.overdue_at for source in sources),
+        reported_until=min(source.overdue_at for source in needed),
         reports_match=not why_not
         and all(
             matching[source] == {*source.artifacts, *group_digests(source)} for source in sources
@@ -87,33 +98,29 @@ def _update_artifacts(
     return set(matching)
 
 
-def _find_gap(
-    sources: Sequence[SnapshotSource], approved: Mapping[str, DeployedArtifact]
-) -> tuple[str, datetime | None]:
-    """Return why a change could go unnoticed, and when the first overdue report was due."""
-    if overdue := [source for source in sources if source.is_overdue]:
-        names = join_first([source.name for source in overdue])
-        message = f"The snapshot from {names} is overdue. Check the job, or retire the source."
-        return message, min(source.due_at for source in overdue)
-    if empty := [source.name for source in sources if not source.images]:
-        return (
-            f"The last snapshot from {join_first(empty)} was empty. Check the job, or retire the source.",
-            None,
-        )
+def _explain_gap(
+    sources: Sequence[SnapshotSource], pool: SourcePool, approved: Mapping[str, DeployedArtifact]
+) -> str:
+    """Return why a change could go unnoticed, if it could."""
+    advice = "Check the job, or retire the source."
+    if overdue := [source.name for source in sources if source.is_overdue]:
+        return f"The snapshot from {join_first(overdue)} is overdue. {advice}"
+    if empty := [row.name for row in sources if not row.images and not pool.has_peer(row)]:
+        return f"The last snapshot from {join_first(empty)} was empty. {advice}"
     if unconfirmed := [
         row.name for row in sources if row.environment.protected and not row.is_confirmed
     ]:
         return (
-            f"The credential of {join_first(unconfirmed)} was not confirmed when it last reported.",
-            None,
+            f"The credential of {join_first(unconfirmed)} was not confirmed when it last reported."
         )
+    if unverified := [message for source in sources for message in explain_unverified(source)]:
+        total = f" In all, {len(unverified)} items are not verified." if unverified[1:] else ""
+        return unverified[0] + total
     covered = {name for source in sources for name in source.artifacts}
-    if missing := [run.display_name for name, run in approved.items() if name not in covered]:
-        return (
-            f"No source reports {join_first(missing)}. Add it to a snapshot job, or retire it.",
-            None,
-        )
-    return "", None
+    uncovered = [run for name, run in approved.items() if run.is_hosted and name not in covered]
+    if missing := [run.display_name for run in uncovered]:
+        return f"No source reports {join_first(missing)}. Add it to a snapshot job, or retire it."
+    return ""
 
 
 def _find_matching_times(matching: Mapping[SnapshotSource, set[str]]) -> dict[str, datetime]:

@@ -1,12 +1,26 @@
 """The digests that a source may report while a deployment is being rolled out."""
 
+from collections.abc import Mapping
+
 from django.db.models import Exists, F, OuterRef, Q
 
 from deployments.findings.leftovers import ROLLOUT_PERIOD
+from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, DeploymentState
 from deployments.models.snapshot_source import SnapshotSource
+from deployments.observation.objects import ObservedImage, ReportedKind
 from releases.models.artifact_retirement import ArtifactRetirement
+
+
+def get_expected_digests(
+    image: ObservedImage,
+    approved: Mapping[str, DeployedArtifact],
+    rollouts: Mapping[str, set[str]],
+) -> set[str]:
+    """Return the digests that the reported item may have."""
+    name = image.container if image.workload_kind == ReportedKind.ARTIFACT else ""
+    return {*(approved[name].digests if name in approved else ()), *rollouts.get(name, ())}
 
 
 def find_rollout_digests(source: SnapshotSource) -> dict[str, set[str]]:

@@ -292,13 +292,22 @@ def _find_missing_verification(
     environment: Environment, state: DeployedState, live: LiveStatus
 ) -> str:
     reported_until = environment.target.reported_until if live.is_watchable else None
-    if reported_until and not live.why_not:
-        return (
-            "" if environment.target.reports_match and state.all_compared else "awaiting_snapshot"
-        )
+    if reported_until:
+        return _find_missing_snapshot(environment, state, live)
     if live.why_not or not state.verified or any(run.needs_sources for run in state.runs):
         return "not_seen"
     return "" if all(run.verification.is_verified for run in state.items) else "partly_verified"
+
+
+def _find_missing_snapshot(environment: Environment, state: DeployedState, live: LiveStatus) -> str:
+    if live.why_not:
+        return "not_compared"
+    hosted = (run for run in state.items if run.is_hosted)
+    if not (
+        environment.target.reports_match and all(run.verification.is_verified for run in hosted)
+    ):
+        return "awaiting_snapshot"
+    return "" if state.all_compared else "partly_verified"
 
 
 def _explain_report_only(environment: Environment, state: DeployedState) -> Iterator[Condition]:

@@ -34,10 +34,15 @@ def apply_doubts(
 ) -> list[DeployedArtifact]:
     """Withdraw the verification of versions that no source reports, or that a job may have replaced."""
     reported = {image.digest for image in live_state.images}
+    unverified = {image.container for image in live_state.images if image.is_unverified}
 
     def is_doubtful(run: DeployedArtifact) -> bool:
         is_missing = run.needs_sources and reported.isdisjoint(run.digests)
-        return is_missing or may_run_unregistered(environment, [run.since])
+        return (
+            is_missing
+            or run.artifact in unverified
+            or may_run_unregistered(environment, [run.since])
+        )
 
     return [
         replace(run, verified=False, verification=DigestVerificationStatus.NOT_COMPARED)

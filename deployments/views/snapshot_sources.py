@@ -29,9 +29,10 @@ _TOKEN_LIFETIME: Final = timedelta(days=365)
 _MAX_USERNAME_LENGTH: Final = 63
 
 DOCKER_RECIPE: Final = (
-    "docker ps -q | xargs -r docker inspect -f '{{.Image}}' | xargs -r docker image inspect "
-    "-f '{{or .RepoDigests .Id}}'"
+    "docker ps -q | xargs -r docker inspect -f '{{.Image}}' | while read -r id; do\n"
+    "  docker image inspect -f '{{or .RepoDigests .Id}}' $id || echo $id\ndone"
 )
+"""With the containerd store, a running container's image can be gone (docker/compose#14028)."""
 
 
 class SnapshotSourcesPage(BaseTargetPage):
@@ -56,7 +57,7 @@ class SnapshotSourcesPage(BaseTargetPage):
 
     def _build_script(self) -> str:
         """Return a job for the deployed artifacts, or else for what the wizard's pipeline builds."""
-        runs = get_deployed_state(self.environment.pk).applied
+        runs = [run for run in get_deployed_state(self.environment.pk).applied if run.is_hosted]
         files = [run.artifact for run in runs if run.kind != ArtifactKind.IMAGE]
         output = PurePosixPath(self.project.pipeline_settings.get("build_output") or "image.json")
         if not runs and output.suffix != ".json":
@@ -64,7 +65,7 @@ class SnapshotSourcesPage(BaseTargetPage):
         paths = [f"/srv/{self.project.slug}/{name}" for name in files]
         command = shlex.join(["python3", "gatehouse", "snapshot", self.environment.name, *paths])
         if not files or len(files) < len(runs):
-            command = f"{DOCKER_RECIPE} |\n  {command} -"
+            command = f"{DOCKER_RECIPE} | {command} -"
         return (
             f"export GATEHOUSE_URL={settings.PUBLIC_URL.rstrip('/')} GATEHOUSE_PROJECT={self.project.slug}\n"
             "export GATEHOUSE_TOKEN_FILE=~/snapshot-token\n"

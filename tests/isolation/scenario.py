@@ -30,6 +30,7 @@ from catalog.actions.identity_claims import claim_identity
 from catalog.actions.invitations import create_invitation
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.actions.update_environment import update_environment
+from catalog.artifacts.folders import compute_folder_digest
 from catalog.models import (
     ArtifactVersion,
     ImageCheck,
@@ -266,9 +267,13 @@ def plant_changes(world):
     world.staging.snapshot_sources.create(
         name=MARKER,
         artifacts={ARTIFACT: 0},
+        unverified={ARTIFACT: TEXT},
         reported_at=timezone.now(),
         reported_by=admin,
     )
+    files = [{"path": MARKER, "size": 0, "sha256": "0" * 64}]
+    folder = {"digest": compute_folder_digest(files), "files": files, "exclude": [f"/{MARKER}.log"]}
+    factories.version(world.project, f"{MARKER}-site", RELEASE, kind="file", uri="", **folder)
     ArtifactRetirement.objects.create(
         environment=world.production,
         artifact=world.project.artifacts.first(),

@@ -158,6 +158,7 @@ api/v1/projects/<slug:slug>/environments/<slug:name>/manual-fixes/
 api/v1/projects/<slug:slug>/environments/<slug:name>/manual-fixes/<int:pk>/review/
 api/v1/projects/<slug:slug>/environments/<slug:name>/rollback/
 api/v1/projects/<slug:slug>/environments/<slug:name>/snapshots/
+api/v1/projects/<slug:slug>/environments/<slug:name>/snapshots/folders/
 api/v1/projects/<slug:slug>/environments/<slug:name>/snapshot-sources/
 api/v1/projects/<slug:slug>/environments/<slug:name>/snapshot-sources/<int:pk>/retire/
 api/v1/projects/<slug:slug>/environments/<slug:name>/retire-artifact/

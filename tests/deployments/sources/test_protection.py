@@ -10,6 +10,7 @@ from deployments.models import Cluster, Snapshot, SnapshotSource, Target
 from deployments.observation.cache import NamespaceObservation, ObservationResult
 from deployments.runner.watcher import acquire_leadership
 from deployments.tasks import sweep
+from tests import factories
 from tests.deployments.sources.team import API, OTHER_DIGEST, PAGE, SnapshotTeam
 from tests.support.api_clients import TokenClient, create_api_client
 
@@ -45,6 +46,18 @@ def test_person_and_build_token_cannot_report(team):
     team.report(
         client=create_api_client(team.ci, ["read", "artifacts", "releases", "changes"]), status=403
     )
+
+
+def test_only_a_reporter_gets_the_folders(team):
+    path = f"{API}snapshots/folders/"
+    other = create_api_client(factories.service_account(factories.project("billing"), "other").user)
+    clients = team.host, team.reader, create_api_client(team.ci, ["read"]), other
+    assert [row.post(path, {}, format="json").status_code for row in clients] == [
+        200,
+        403,
+        403,
+        404,
+    ]
 
 
 def test_watched_cluster_replaces_sources(db):

@@ -347,11 +347,12 @@ def retire_deployed_artifact(case):
 def report_version_as_running(case):
     """Drift allows a rollback to what is deployed, but a report deploys and approves nothing."""
     path = f"/api/v1/projects/{case.environment.project.slug}/environments/{case.environment.name}/snapshots/"
+    case.ci_client.post(f"{path}folders/", {}, format="json")
     for seconds in (60, 86400):
         body = {
             "source": "web-1",
             "interval_seconds": seconds,
-            "artifacts": [{"digest": case.version.digest}],
+            "artifacts": [{"digest": case.version.digest}, {"error": "Unreadable."}],
         }
         case.ci_client.post(path, body, format="json")
     for source in case.environment.snapshot_sources.active():

@@ -372,6 +372,7 @@ PROJECT_WRITES = {
         "projects/payments/environments/staging/snapshots/",
         {"source": "web-1", "artifacts": []},
     ),
+    "snapshots_folders": ("POST", "projects/payments/environments/staging/snapshots/folders/", {}),
     "snapshot_sources_retire": (
         "POST",
         "projects/payments/environments/staging/snapshot-sources/{source}/retire/",
@@ -681,8 +682,9 @@ def test_read_only_token_cannot_write(world, sample_objects):
 
 def test_snapshot_token_can_do_nothing_else(world, sample_objects):
     client = world.as_("admin", "snapshots")
+    allowed = {"snapshots_create", "snapshots_folders"}
     for name, (method, path, body) in WRITES.items():
-        for call in [("GET", path, None)] + [(method, path, body)] * (name != "snapshots_create"):
+        for call in [("GET", path, None)] + [(method, path, body)] * (name not in allowed):
             response = send(client, call, sample_objects)
             assert (response.status_code, "required_scope" in response.json()) == (403, True), name
 
