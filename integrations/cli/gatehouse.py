@@ -30,17 +30,21 @@ from __future__ import annotations
 
 import argparse
 import codecs
+import errno
 import hashlib
 import io
 import json
 import math
 import os
 import re
+import stat
 import sys
 import time
+from fnmatch import fnmatchcase
 from functools import cached_property
+from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -1347,6 +1351,14 @@ def add_register_arguments(parser: argparse.ArgumentParser) -> None:
         "file://, s3://, gs:// or https://",
     )
     parser.add_argument(
+        "--exclude",
+        type=require_non_empty,
+        action="append",
+        default=[],
+        metavar="PATTERN",
+        help="path in the folder that snapshots do not compare, such as /log or '*.pyc'; can be repeated",
+    )
+    parser.add_argument(
         "--attachments",
         action="store_true",
         help="import the SBOMs, signatures and provenance attached to the image (default for a tag)",
@@ -1592,12 +1604,131 @@ def read_definition_file(path: str, *, is_json: bool) -> Any:
         raise CommandError(EXIT_USAGE, f"{path} is not valid JSON: {error}.") from error
 
 
+# ── path_patterns.py ──────────────────────────────────────────────────────────────────────────────
+# The path patterns of approval rules, which also describe the exclusions of a folder.
+#
+# A test compares this with ``releases.policy.document.conditions``.
+
+
+def is_path_excluded(path: str, patterns: Sequence[str]) -> bool:
+    """Return whether a pattern matches the path or one of its folders."""
+    from unicodedata import normalize
+
+    names = normalize("NFC", path).split("/")
+    return any(match_path_pattern(names, normalize("NFC", pattern)) for pattern in patterns)
+
+
+def match_path_pattern(names: Sequence[str], pattern: str) -> bool:
+    is_anchored = "/" in pattern.rstrip("/")
+    starts = {0} if is_anchored else set(range(len(names)))
+    for glob in pattern.removeprefix("./").strip("/").split("/"):
+        if glob == "**":
+            starts = set(range(min(starts), len(names) + 1))
+        else:
+            starts = {
+                index + 1
+                for index, name in enumerate(names)
+                if index in starts and match_name(name, glob)
+            }
+        if not starts:
+            return False
+    return True
+
+
+def match_name(name: str, glob: str) -> bool:
+    return fnmatchcase(name, glob) or fnmatchcase(name, glob.replace("[", "[[]"))
+
+
 # ── folders.py ────────────────────────────────────────────────────────────────────────────────────
 # Hashing a folder as the server hashes the files of a model.
 
 # What downloaders add: MLflow for a models:/ URI, and huggingface_hub for a local_dir.
 _DOWNLOAD_METADATA_FILE = "registered_model_meta"
 _DOWNLOAD_METADATA_FOLDER = ".cache/huggingface/"
+
+
+class FolderEntry(NamedTuple):
+    """A regular file, unless it has a problem."""
+
+    path: str
+    problem: str = ""
+    may_have_content: bool = True
+    """False for a socket, a device or a link that leads to no other file."""
+
+
+class FolderContent(NamedTuple):
+    files: dict[str, dict[str, Any]]
+    """The path, size and SHA-256 of each file, by path."""
+    problems: list[FolderEntry]
+
+
+class FolderReader:
+    """Reads a folder with different exclusions, and hashes each file only once.
+
+    Links are followed, because Hugging Face's cache uses them.
+    """
+
+    def __init__(self, folder: str, ignored: Sequence[str] = ()) -> None:
+        """``ignored`` has the patterns of ``snapshot --exclude``, which match from the right."""
+        self.folder, self._ignored = folder, ignored
+        self._hashed: dict[str, dict[str, Any]] = {}
+
+    def has_file_count(self, count: int, exclude: Sequence[str]) -> bool:
+        files = (entry for entry in self._walk("", exclude) if not entry.problem)
+        return len(list(islice(files, count + 1))) == count
+
+    def read(self, exclude: Sequence[str] = ()) -> FolderContent:
+        content = FolderContent({}, [])
+        for entry in self._walk("", exclude):
+            if entry.problem:
+                content.problems.append(entry)
+                continue
+            try:
+                content.files[entry.path] = self._hashed.get(entry.path) or self._hash(entry.path)
+            except OSError as error:
+                content.problems.append(FolderEntry(entry.path, str(error.strerror)))
+        return content
+
+    def _hash(self, path: str) -> dict[str, Any]:
+        digest, size = hashlib.sha256(), 0
+        with open(os.path.join(self.folder, path), "rb") as stream:
+            while block := stream.read(1024 * 1024):
+                digest.update(block)
+                size += len(block)
+        self._hashed[path] = {"path": path, "size": size, "sha256": digest.hexdigest()}
+        return self._hashed[path]
+
+    def _walk(
+        self, path: str, exclude: Sequence[str], parents: tuple[Path, ...] = ()
+    ) -> Iterator[FolderEntry]:
+        location = Path(self.folder, path)
+        try:
+            mode = location.stat().st_mode
+            names = sorted(os.listdir(location)) if stat.S_ISDIR(mode) else []
+        except OSError as error:
+            is_broken_link = error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP)
+            problem = "It is a broken link" if is_broken_link else str(error.strerror)
+            yield FolderEntry(path, problem, not is_broken_link)
+            return
+        if stat.S_ISREG(mode):
+            yield FolderEntry(path)
+        elif not stat.S_ISDIR(mode):
+            yield FolderEntry(path, "It is not a regular file", may_have_content=False)
+        elif (real := location.resolve()) in parents:
+            yield FolderEntry(path, "It links to a folder that contains it", may_have_content=False)
+        else:
+            for child in (f"{path}/{name}" if path else name for name in names):
+                if not self._is_left_out(child, exclude):
+                    yield from self._walk(child, exclude, (*parents, real))
+
+    def _is_left_out(self, path: str, exclude: Sequence[str]) -> bool:
+        location = os.path.join(self.folder, path)
+        return (
+            (path == _DOWNLOAD_METADATA_FILE and os.path.isfile(location))
+            or path.startswith(_DOWNLOAD_METADATA_FOLDER)
+            or any(Path(location).match(pattern) for pattern in self._ignored)
+            or is_path_excluded(path, exclude)
+        )
 
 
 def compute_folder_digest(files: Mapping[str, Any]) -> str:
@@ -1610,43 +1741,83 @@ def compute_folder_digest(files: Mapping[str, Any]) -> str:
     return f"sha256:{hashlib.sha256(text.encode('utf-8', 'surrogateescape')).hexdigest()}"
 
 
-def hash_folder(folder: str, excluded: Sequence[str] = ()) -> dict[str, dict[str, Any]]:
-    """Return the path, size and SHA-256 of each file in the folder, by path."""
-    files = {}
-    try:
-        for file in iter_folder_files(Path(folder), excluded):
-            path = file.relative_to(folder).as_posix()
-            if path == _DOWNLOAD_METADATA_FILE or path.startswith(_DOWNLOAD_METADATA_FOLDER):
-                continue
-            digest, size = hashlib.sha256(), 0
-            with file.open("rb") as stream:
-                while block := stream.read(1024 * 1024):
-                    digest.update(block)
-                    size += len(block)
-            files[path] = {"path": path, "size": size, "sha256": digest.hexdigest()}
-    except OSError as error:
+def hash_folder(folder: str, exclude: Sequence[str] | None = None) -> dict[str, dict[str, Any]]:
+    """Return every file in the folder.
+
+    Args:
+        exclude: where sockets and broken links may be. None for a command without that option.
+    """
+    content = FolderReader(folder).read()
+    for entry in content.problems:
+        message = f"Cannot read {os.path.join(folder, entry.path)}: {entry.problem}."
+        if entry.may_have_content or exclude is None:
+            raise CommandError(EXIT_USAGE, message)
+        if not is_path_excluded(entry.path, exclude):
+            raise CommandError(EXIT_USAGE, f"{message} Remove it, or add --exclude /{entry.path}.")
+    return content.files
+
+
+def compare_files(
+    local: Mapping[str, Any], approved: Iterable[Mapping[str, Any]]
+) -> list[tuple[str, str]]:
+    """Return the kind of change and the path of each file that differs."""
+    expected = {file["path"]: file for file in approved}
+    changes = [("added", path) for path in sorted(local) if path not in expected]
+    for path, file in expected.items():
+        if local.get(path) != file:
+            changes.append(("changed" if path in local else "missing", path))
+    return changes
+
+
+# ── registered_folders.py ─────────────────────────────────────────────────────────────────────────
+# Describing a folder and its exclusions for ``register``.
+
+MAX_REGISTERED_FILES = 100_000
+MAX_FILE_LIST_BYTES = 20 * 1024 * 1024
+
+
+def describe_folder(
+    files: Mapping[str, Any], exclude: Sequence[str], console: Console
+) -> dict[str, Any]:
+    """The digest covers every file, whatever is excluded."""
+    description = {"kind": "file", "digest": compute_folder_digest(files), "exclude": list(exclude)}
+    if not (problem := find_file_list_problem(files)):
+        return {**description, "files": list(files.values())}
+    if excluded := next((path for path in files if is_path_excluded(path, exclude)), None):
         raise CommandError(
-            EXIT_USAGE, f"Cannot read {error.filename}: {error.strerror}."
-        ) from error
-    return files
+            EXIT_USAGE, f"Cannot exclude {excluded}, because {problem}. Remove it from the folder."
+        )
+    console.warn(f"Snapshots will not name the files that differ, because {problem}.")
+    return description
 
 
-def iter_folder_files(
-    folder: Path, excluded: Sequence[str], parents: tuple[Path, ...] = ()
-) -> Iterator[Path]:
-    """Yield the files under a folder. Links are followed, because Hugging Face's cache uses them."""
-    if folder.resolve() in parents:
-        raise CommandError(EXIT_USAGE, f"{folder} links to a folder that contains it.")
-    for name in sorted(os.listdir(folder)):
-        entry = folder / name
-        if any(map(entry.match, excluded)):
+def find_file_list_problem(files: Mapping[str, Any]) -> str:
+    """Return why the server would not accept the list."""
+    if (
+        len(files) > MAX_REGISTERED_FILES
+        or len(json.dumps(list(files.values()))) > MAX_FILE_LIST_BYTES
+    ):
+        return "the folder has too many files to list"
+    invalid = (path for path in files if path.encode("utf-8", "replace").decode() != path)
+    return next((f"the name {path} is not valid UTF-8" for path in invalid), "")
+
+
+def explain_exclusions(description: Mapping[str, Any], console: Console) -> None:
+    """Show what each pattern matches, because one that is too wide hides changes."""
+    paths = [file["path"] for file in description.get("files", ())]
+    for pattern in description.get("exclude", ()) if paths else ():
+        if not (matched := [path for path in paths if is_path_excluded(path, [pattern])]):
+            console.warn(
+                f"--exclude {pattern!r} matches no registered file. It applies only if such files "
+                "appear on a host, so check its spelling."
+            )
             continue
-        if entry.is_dir():
-            yield from iter_folder_files(entry, excluded, (*parents, folder.resolve()))
-        elif entry.is_file():
-            yield entry
-        else:
-            raise CommandError(EXIT_USAGE, f"{entry} is not a regular file or a link to one.")
+        by_folder = {path.rpartition("/")[0]: path for path in reversed(matched)}
+        examples = ", ".join(sorted(by_folder.values())[:5])
+        console.info(
+            f"--exclude {pattern!r} leaves {len(matched)} of {len(paths)} files out of snapshots, "
+            f"such as {examples}."
+        )
 
 
 # ── descriptions.py ───────────────────────────────────────────────────────────────────────────────
@@ -1678,6 +1849,9 @@ def describe_artifacts(
 
     An image with only a tag has no digest. The server resolves it on registration.
     """
+    exclude = getattr(args, "exclude", [])
+    if exclude and not os.path.isdir(reference):
+        raise CommandError(EXIT_USAGE, f"--exclude applies only to a folder, not to {reference}.")
     if args.kind in DEFINED_KINDS:
         return [describe_definition(reference, args)]
     targets = read_buildx_targets(reference) if os.path.isfile(reference) else None
@@ -1685,8 +1859,8 @@ def describe_artifacts(
         descriptions = describe_buildx_images(reference, targets, args.bake_target, console)
     elif os.path.isfile(reference):
         descriptions = [describe_file(reference, args.kind)]
-    elif os.path.isdir(reference) and args.name and (files := hash_folder(reference)):
-        descriptions = [{"kind": "file", "digest": compute_folder_digest(files)}]
+    elif os.path.isdir(reference) and args.name and (files := hash_folder(reference, exclude)):
+        descriptions = [describe_folder(files, exclude, console)]
     else:
         descriptions = [describe_reference(reference, args.name)]
     if args.name:
@@ -2445,6 +2619,8 @@ _CORRECTABLE_FIELDS = {
     "source.outside_commits",
     "source.starting_commit",
 }
+_FOLDER_FIELDS = {"exclude", "files"}
+"""Gatehouse 0.6.0 does not know them."""
 _OPTIONAL_COMMIT_FIELD = re.compile(r"source\.commits\W.*\.(reverts|paths)")
 
 
@@ -2507,6 +2683,8 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
     if "file_name" in rejected:  # Gatehouse 0.4.0 matches gates only by the artifact's name
         file_name = body.pop("file_name")
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
+    for name in rejected & _FOLDER_FIELDS:
+        body.pop(name, None)
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
     for match in filter(None, map(_OPTIONAL_COMMIT_FIELD.fullmatch, rejected)):
@@ -2515,6 +2693,13 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
     for name in ("build_url", "tag_object", "changed_paths", "outside_commits"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)
+
+
+def is_correctable(fields: set[str], description: Mapping[str, Any], error: CommandError) -> bool:
+    """Exclusions are never dropped, and neither is their absence if the stored version has some."""
+    if fields & _FOLDER_FIELDS:
+        return error.status == EXIT_USAGE and not description.get("exclude")
+    return bool(fields & _CORRECTABLE_FIELDS) or any(map(_OPTIONAL_COMMIT_FIELD.fullmatch, fields))
 
 
 def post_artifact_version(
@@ -2537,9 +2722,7 @@ def post_artifact_version(
                     "register --name to choose another."
                 )
                 raise CommandError(error.status, message, error.problem) from error
-            if not (
-                fields & _CORRECTABLE_FIELDS or any(map(_OPTIONAL_COMMIT_FIELD.fullmatch, fields))
-            ):
+            if not is_correctable(fields, description, error):
                 if "rebuild" in rejected and "registered_digest" in error.problem:
                     error.message += " This server does not support --rebuild. Upgrade it."
                 raise
@@ -2607,6 +2790,8 @@ def is_repeated_build(
 ) -> bool:
     if args.rebuild and has_other_address(description, item):
         return False
+    if set(description.get("exclude", ())) != set(item.get("exclude", ())):
+        return False
     if "digest" in description:
         return bool(description["digest"] == item["digest"])
     body = {**description, "version": item["version"]}
@@ -2660,6 +2845,7 @@ def find_or_create_version(
         return dict(existing)  # its authors were recorded then
     created = post_artifact_version(client, description, version, args)
     warn_about_ignored_input(client, description, created, args)
+    explain_exclusions(description, client.console)
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
     if count > 1:  # several can belong to one person, or to the Git provider
@@ -3851,15 +4037,9 @@ def identify_model_folder(
 
 
 def compare_model_files(local: Mapping[str, Any], approved: list[dict[str, Any]]) -> list[str]:
-    """Return one line for each file that differs."""
-    expected = {file["path"]: file for file in approved}
-    lines = [f"added: {path}" for path in sorted(local) if path not in expected]
-    for path, file in expected.items():
-        if path in local and local[path] != file:
-            lines.append(f"changed: {path}")
-        elif path not in local and file["size"]:  # KServe does not download empty files from S3
-            lines.append(f"missing: {path}")
-    return lines
+    """Return one line for each file that differs. KServe does not download empty files from S3."""
+    expected = [file for file in approved if file["size"] or file["path"] in local]
+    return [f"{change}: {path}" for change, path in compare_files(local, expected)]
 
 
 # ── reports.py ────────────────────────────────────────────────────────────────────────────────────
@@ -4585,6 +4765,8 @@ def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:
 
 def vouch_for_model(client: ApiClient, args: argparse.Namespace) -> dict[str, Any]:
     """Return the voucher. It does not wait for the model's files, because the run may still be open."""
+    if args.exclude:
+        raise CommandError(EXIT_USAGE, "--exclude does not apply to a model in a registry.")
     name, number = args.model
     body: dict[str, Any] = {"digest": hash_own_model(args.references)} if args.references else {}
     status = wait_for_import(client, name, number, args, needs_files=False)
@@ -5972,18 +6154,277 @@ def deploy_with_clearance(
     return DeploymentJob(client, claim, token).run(args.program, environment["name"], files)
 
 
+# ── snapshot_items.py ─────────────────────────────────────────────────────────────────────────────
+# The files and images of a snapshot, from arguments or from standard input.
+
+MAX_SNAPSHOT_INPUT_BYTES = 8 * 1024 * 1024
+
+NAMED_ITEM = re.compile(r"([A-Za-z0-9][\w./-]*)=(.+)")
+_ITEM_DIGEST = re.compile(r"(?:([^@]+)@)?(sha256:[0-9a-f]{64})", re.IGNORECASE)
+_ITEM_TAG = re.compile(r"(?!sha256:)[a-z0-9][a-z0-9._-]*(:\d+)?(/[a-z0-9._-]+)*(:\w[\w.-]*)?")
+_REPO_DIGESTS = re.compile(r"\[[^\"',\[\]]*\]")
+"""How Docker prints the references of one image. Their digests can differ (moby/moby#36789)."""
+_INNERMOST_LIST = re.compile(r"\[[^\[\]]*\]")
+_CHECKSUM_LINE = re.compile(r"([0-9a-f]{64}) [ *](.+)")
+_NO_DIGEST = ("None", "null", "<none>")
+"""How the AWS CLI, JSON and Docker print one. ECS omitted it outside ECR (aws/containers-roadmap#1640)."""
+
+
+def make_printable(text: str, limit: int) -> str:
+    """Return text that the server accepts, so that one odd name does not fail the report."""
+    return "".join(char if char.isprintable() else "?" for char in text[:limit])
+
+
+def build_file_uri(path: str) -> str:
+    return Path(os.path.abspath(path)).as_uri()[:1000]
+
+
+def describe_running_file(path: str, **fields: str) -> dict[str, Any]:
+    name = parse_file_name(path)[0] or os.path.basename(path)
+    name = name[:255] if name.isprintable() else ""
+    return {**fields, "artifact": name, "uri": build_file_uri(path)}
+
+
+def parse_running_image(text: str) -> dict[str, Any]:
+    """Return an item with an error if the text has no digest. Without a URI, it is not an image at all."""
+    named = NAMED_ITEM.fullmatch(text)
+    name, reference = (named[1][:255], named[2]) if named else ("", text)
+    if match := _ITEM_DIGEST.fullmatch(reference):
+        uri = make_printable(match[1] or "", 1000)
+        return {"digest": match[2].lower(), "uri": uri, "artifact": name}
+    if not _ITEM_TAG.fullmatch(reference):
+        return {"artifact": name, "error": "It is not an image with a digest. Use IMAGE@sha256:…."}
+    error = (
+        f"{reference:.200} has no SHA-256 digest, and a tag does not identify the content. Use "
+        "IMAGE@sha256:…."
+    )
+    return {"uri": reference[:1000], "artifact": name, "error": error}
+
+
+def read_snapshot_input() -> str:
+    if sys.stdin is None or sys.stdin.isatty():
+        raise CommandError(
+            EXIT_USAGE, "Name the files to report, or pipe image references to this command."
+        )
+    content = sys.stdin.buffer.read(MAX_SNAPSHOT_INPUT_BYTES + 1)
+    if len(content) > MAX_SNAPSHOT_INPUT_BYTES:
+        raise CommandError(EXIT_USAGE, "Standard input is larger than 8 MB. Nothing was reported.")
+    is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # from Windows PowerShell
+    return content.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
+
+
+def parse_snapshot_input(text: str) -> tuple[list[dict[str, Any]], list[str]]:
+    """Return the items, and the lines that could not be read.
+
+    Raises:
+        CommandError: most lines are unreadable, so the digests in the others may mean something else.
+    """
+    if re.match(r"\s*\[\s*\[", text):  # JSON with a list for each image
+        text = _INNERMOST_LIST.sub(lambda match: f"\n{' '.join(match[0].split())}\n", text)
+    items, unreadable = [], []
+    for line in map(str.strip, text.splitlines()):
+        found = parse_snapshot_line(line)
+        if all("uri" in item for item in found):
+            items += found
+        else:
+            unreadable.append(line)
+    if len(unreadable) > len(items):
+        raise CommandError(
+            EXIT_USAGE,
+            f"Cannot read {unreadable[0]!r:.200} in standard input. List one IMAGE@sha256:… on "
+            "each line. Nothing was reported.",
+        )
+    return items, unreadable
+
+
+def parse_snapshot_line(line: str) -> list[dict[str, Any]]:
+    """Read a list of references, an image and its digest, or a line from sha256sum."""
+    if checksum := _CHECKSUM_LINE.fullmatch(line):
+        return [describe_running_file(checksum[2], digest=f"sha256:{checksum[1]}")]
+    if line == "[]":
+        return [{"uri": "", "error": "An image that was never pushed has no SHA-256 digest."}]
+    words = re.findall(r"""[^\s,;"'\[\]]+""", line.partition("#")[0])
+    if [word.lower().startswith("sha256:") for word in words] == [False, True]:
+        words = [f"{words[0].partition('@')[0]}@{words[1]}"]
+    elif len(words) == 2 and words[1] in _NO_DIGEST:
+        words.pop()
+    images = list(map(parse_running_image, words))
+    if images and all("digest" in image for image in images) and is_one_image(line, words):
+        return [{**images[0], "other_digests": [image["digest"] for image in images[1:]]}]
+    return images
+
+
+def is_indented_repo_digests(text: str) -> bool:
+    """The AWS CLI prints a list of containers in the same way, so such input is ambiguous."""
+    line = " ".join(text.split())
+    return bool(_INNERMOST_LIST.fullmatch(line)) and len(parse_snapshot_line(line)) == 1
+
+
+def is_one_image(line: str, references: list[str]) -> bool:
+    """Return whether the line is Docker's ``RepoDigests``.
+
+    As JSON, that looks like a list of containers, but has one image name, no tag and no duplicate.
+    """
+    if _REPO_DIGESTS.fullmatch(line):
+        return True
+    names = {reference.partition("@")[0].rpartition("/")[2] for reference in references}
+    is_unique = len(set(references)) == len(references)
+    is_list = bool(_INNERMOST_LIST.fullmatch(line))
+    return is_list and is_unique and len(names) == 1 and not set(names.pop()) & set(":=")
+
+
+# ── snapshot_folders.py ───────────────────────────────────────────────────────────────────────────
+# Comparing the folders of a host with the registered files and exclusions.
+
+MAX_FOLDER_FILES = 200
+"""A larger folder cannot stand for separate artifacts."""
+MAX_DIFFERING_FILES = 50
+
+
+class FolderInspector:
+    """Describes the folders of one snapshot. It downloads the lists of files only if a folder differs."""
+
+    def __init__(self, client: ApiClient, snapshots_path: str, ignored: Sequence[str]) -> None:
+        self._client, self._path, self._ignored = client, f"{snapshots_path}folders/", ignored
+        self._responses: dict[bool, list[dict[str, Any]]] = {}
+
+    def describe(self, folder: str, name: str) -> dict[str, Any]:
+        """Return the item, or nothing for an empty folder."""
+        reader = FolderReader(folder, self._ignored)
+        versions = self._list_versions(folder, name, with_files=False)
+        match = next((row for row in versions if has_version_files(reader, row)), None)
+        if match and match["is_deployed"]:
+            return describe_matching_folder(reader, match)
+        deployed = self._list_versions(folder, name, with_files=True) if versions else []
+        compared = [
+            (list_folder_changes(reader, row), row)
+            for row in deployed
+            if row["is_deployed"] and (name or resembles_version(folder, row))
+        ]
+        changes, closest = min(compared, key=lambda pair: len(pair[0]), default=([], None))
+        if match:
+            item = describe_matching_folder(reader, match)
+        else:
+            item = describe_other_folder(reader, closest, has_changes=bool(changes))
+        if item and closest and changes:
+            item["comparison"] = build_comparison(closest["artifact"], changes)
+            self._warn_about_ignored_files(folder, changes)
+        return item
+
+    def _list_versions(self, folder: str, name: str, *, with_files: bool) -> list[dict[str, Any]]:
+        """Return the versions that the folder may be, the most likely first."""
+        if with_files not in self._responses:
+            self._responses[with_files] = self._fetch(with_files=with_files)
+        own_name = os.path.basename(os.path.abspath(folder))
+        return sorted(
+            (row for row in self._responses[with_files] if name in ("", row["artifact"])),
+            key=lambda row: (not row["is_deployed"], row["artifact"] != own_name),
+        )
+
+    def _fetch(self, *, with_files: bool) -> list[dict[str, Any]]:
+        try:
+            response = self._client.post(self._path, {"with_files": with_files}, key=None)
+        except CommandError as error:
+            if error.problem.get("status") != 404:
+                raise
+            return []  # Gatehouse 0.6.0
+        return list(response["folders"])
+
+    def _warn_about_ignored_files(self, folder: str, changes: Sequence[tuple[str, str]]) -> None:
+        for change, path in changes:
+            if change == "missing" and os.path.isfile(os.path.join(folder, path)):
+                self._client.console.warn(
+                    f"--exclude leaves out {path}, which is registered, so it counts as missing. "
+                    "Use register --exclude instead."
+                )
+                return
+
+
+def has_version_files(reader: FolderReader, version: Mapping[str, Any]) -> bool:
+    """Count the files first, so that logs and uploads are not hashed for another artifact."""
+    count, exclude = version["file_count"], version["exclude"]
+    if count is not None and not reader.has_file_count(count, exclude):
+        return False
+    return bool(compute_folder_digest(reader.read(exclude).files) == version["compared_digest"])
+
+
+def resembles_version(folder: str, version: Mapping[str, Any]) -> bool:
+    """Return whether the folder has the artifact's name, its earlier location or most of its paths."""
+    if os.path.basename(os.path.abspath(folder)) == version["artifact"]:
+        return True
+    present = sum(os.path.lexists(os.path.join(folder, file["path"])) for file in version["files"])
+    return build_file_uri(folder) in version["uris"] or 2 * present > len(version["files"])
+
+
+def list_folder_changes(reader: FolderReader, version: Mapping[str, Any]) -> list[tuple[str, str]]:
+    """What cannot be read is not known to be missing."""
+    if not version["files"]:
+        return []
+    content = reader.read(version["exclude"])
+    unread = tuple(
+        f"/{row.path}/".replace("//", "/") for row in content.problems if row.may_have_content
+    )
+    changes = compare_files(content.files, version["files"])
+    return [(change, path) for change, path in changes if not f"/{path}/".startswith(unread)]
+
+
+def describe_matching_folder(reader: FolderReader, version: Mapping[str, Any]) -> dict[str, Any]:
+    """Another artifact can have the same digest without these exclusions."""
+    return {
+        "digest": version["digest"],
+        "uri": build_file_uri(reader.folder),
+        **({"artifact": version["artifact"]} if version["exclude"] else {}),
+        **describe_folder_problems(reader.read(version["exclude"])),
+    }
+
+
+def describe_other_folder(
+    reader: FolderReader, closest: Mapping[str, Any] | None, *, has_changes: bool
+) -> dict[str, Any]:
+    content = reader.read(closest["exclude"] if closest else ())
+    if not (content.files or content.problems):
+        return {}
+    item: dict[str, Any] = {
+        "uri": build_file_uri(reader.folder),
+        **describe_folder_problems(content),
+    }
+    if has_changes or not any(entry.may_have_content for entry in content.problems):
+        item["digest"] = compute_folder_digest(content.files)
+    elif closest:
+        item["artifact"] = closest["artifact"]
+    if not closest and len(content.files) <= MAX_FOLDER_FILES:
+        item["files"] = [
+            describe_running_file(
+                os.path.join(reader.folder, path), digest=f"sha256:{file['sha256']}"
+            )
+            for path, file in content.files.items()
+        ]
+    return item
+
+
+def describe_folder_problems(content: FolderContent) -> dict[str, str]:
+    if not content.problems:
+        return {}
+    first, more = content.problems[0], len(content.problems) - 1
+    fix = "Let the job read it" if first.may_have_content else "Remove it"
+    return {
+        "error": f"Cannot read {make_printable(first.path, 200) or 'the folder'}: {first.problem}. "
+        f"{fix}, or leave it out with --exclude.{f' Other unreadable paths: {more}.' if more else ''}"
+    }
+
+
+def build_comparison(artifact: str, changes: Sequence[tuple[str, str]]) -> dict[str, Any]:
+    files = [
+        {"change": change, "path": make_printable(path, 300)}
+        for change, path in changes[:MAX_DIFFERING_FILES]
+    ]
+    return {"artifact": artifact, "total": len(changes), "files": files}
+
+
 # ── snapshot.py ───────────────────────────────────────────────────────────────────────────────────
 # The ``snapshot`` command.
 
-MAX_SNAPSHOT_INPUT_BYTES = 8 * 1024 * 1024
-MAX_FOLDER_FILES = 200
-"""A larger folder is reported only as a whole."""
-
-_NAMED_ITEM = re.compile(r"([A-Za-z0-9][\w./-]*)=(.+)")
-_ITEM_DIGEST = re.compile(r"(?:([^@]+)@)?(sha256:[0-9a-f]{64})", re.IGNORECASE)
-_REPO_DIGESTS = re.compile(r"\[[^\"',\[\]]*\]")
-"""How Docker prints the references of one image. Their digests can differ (moby/moby#36789)."""
-_CHECKSUM_LINE = re.compile(r"([0-9a-f]{64}) [ *](.+)")
+MAX_SNAPSHOT_BYTES = 1536 * 1024
 
 
 def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
@@ -5999,7 +6440,10 @@ def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
     )
     help_text = "longest time between reports, such as 30m (default: unchanged, at first 1h)"
     parser.add_argument("--interval", type=parse_duration, help=help_text)
-    help_text = "name or path pattern to leave out of folders, such as '*.log'; can be repeated"
+    help_text = (
+        "name or end of a path to leave out of folders, such as '*.log', besides the exclusions from "
+        "register; can be repeated"
+    )
     parser.add_argument(
         "--exclude",
         type=require_non_empty,
@@ -6017,28 +6461,17 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
     """Report the live state of an environment, from a host or a scheduled job."""
     from socket import gethostname
 
-    console, items, is_complete = client.console, [], True
-    for argument in args.items or ["-"]:
-        found = (
-            parse_snapshot_input(read_snapshot_input())
-            if argument == "-"
-            else describe_running_item(argument, args.exclude)
-        )
-        if not found:
-            is_complete = False
-            console.warn(f"Found nothing in {'standard input' if argument == '-' else argument}.")
-        items += found
+    console = client.console
+    path = f"{client.project_path}environments/{args.environment}/snapshots/"
+    items, is_complete = collect_items(args, FolderInspector(client, path, args.exclude), console)
+    require_any_digest(items)
+    shorten_file_lists(items)
     source = args.source or ("ci" if detect_ci().marker or os.environ.get("CI") else gethostname())
-    body: dict[str, Any] = {
-        "source": source,
-        "dry_run": args.dry_run,
-        "artifacts": list({str(item): item for item in items}.values()),
-    }
+    body: dict[str, Any] = {"source": source, "dry_run": args.dry_run, "artifacts": items}
     if args.interval != "":
         body["interval_seconds"] = int(args.interval)
-    path = f"{client.project_path}environments/{args.environment}/snapshots/"
     result = console.result = client.post(path, body, key=None)
-    count, verb = len(body["artifacts"]), "Would report" if args.dry_run else "Reported"
+    count, verb = len(items), "Would report" if args.dry_run else "Reported"
     console.info(
         f"{verb} {count} item{'' if count == 1 else 's'} in {args.environment} as {source}."
     )
@@ -6048,96 +6481,87 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
             f"{client.url}/config-changes/{result['config_change']}/"
         )
         result.update(client.post(path, {**body, "dry_run": True}, key=None))  # for the differences
-    if result.get("why_not"):
+    unverified = result.get("unverified", [])
+    if result.get("why_not") and not unverified:
         console.warn(f"The live state is unknown. {result['why_not']}")
-    for difference in result.get("differences", ()):
-        console.warn(difference)
-    return EXIT_SUCCESS if is_complete else EXIT_FAILURE
+    for message in (*unverified, *result.get("differences", ())):
+        console.warn(message)
+    has_failed = unverified and any("error" in item for item in items)
+    return EXIT_SUCCESS if is_complete and not has_failed else EXIT_FAILURE
 
 
-def describe_running_item(argument: str, excluded: list[str]) -> list[dict[str, Any]]:
+def collect_items(
+    args: argparse.Namespace, folders: FolderInspector, console: Console
+) -> tuple[list[dict[str, Any]], bool]:
+    """Return the distinct items, and whether every argument had one."""
+    items, is_complete = [], True
+    for argument in args.items or ["-"]:
+        if argument == "-":
+            found = describe_standard_input(console)
+        else:
+            found = describe_running_item(argument, folders)
+        if not found:
+            is_complete = False
+            console.warn(f"Found nothing in {'standard input' if argument == '-' else argument}.")
+        items += found
+    return list({str(item): item for item in items}.values()), is_complete
+
+
+def describe_standard_input(console: Console) -> list[dict[str, Any]]:
+    """An unreadable line stays on the host, because it could contain anything."""
+    text = read_snapshot_input()
+    items, unreadable = parse_snapshot_input(text)
+    if len(items) > 1 and is_indented_repo_digests(text):
+        console.warn(
+            f"Reading the JSON list as {len(items)} containers. If it is the RepoDigests of one "
+            "image, print it on one line, as jq -c does."
+        )
+    for line in unreadable:
+        console.warn(f"Cannot read {line!r:.200} in standard input.")
+    error = "A line of the job's input is not an image with a digest. Check the job's log."
+    return [*items, {"error": error}] if unreadable else items
+
+
+def describe_running_item(argument: str, folders: FolderInspector) -> list[dict[str, Any]]:
     """Return the item, or nothing for a missing path or an empty folder: a deleted file is a change."""
-    named = None if os.path.lexists(argument) else _NAMED_ITEM.fullmatch(argument)
-    text = named[2] if named else argument
-    if os.path.isfile(text):
-        try:
-            item = describe_running_file(text, describe_file(text)["digest"])
-        except OSError as error:
-            raise CommandError(EXIT_USAGE, f"Cannot read {text}: {error.strerror}.") from error
-    elif os.path.isdir(text):
-        item = describe_running_folder(text, excluded)
-    elif ":" in text[2:] and not os.path.isabs(text):
+    named = None if os.path.lexists(argument) else NAMED_ITEM.fullmatch(argument)
+    name, text = named.groups() if named else ("", argument)
+    if os.path.isdir(text):
+        item = folders.describe(text, name)
+    elif ":" in text[2:] and not (os.path.isabs(text) or os.path.isfile(text)):
         item = parse_running_image(text)
     else:
-        item = {}
-    return [{**item, "artifact": named[1]} if named else item] if item else []
+        item = describe_running_path(text)
+    return [{**item, "artifact": name} if name else item] if item else []
 
 
-def describe_running_file(path: str, digest: str) -> dict[str, Any]:
-    name = parse_file_name(path)[0] or os.path.basename(path)
-    uri = Path(os.path.abspath(path)).as_uri()
-    return {"digest": digest, "artifact": name if name.isprintable() else "", "uri": uri}
+def describe_running_path(path: str) -> dict[str, Any]:
+    try:
+        os.stat(path)  # isfile() hides a denied access
+        if os.path.isfile(path):
+            return describe_running_file(path, digest=describe_file(path)["digest"])
+    except (FileNotFoundError, NotADirectoryError):
+        pass
+    except OSError as error:
+        message = f"Cannot read the file: {error.strerror}. Let the job read it."
+        return describe_running_file(path, error=message)
+    return {}
 
 
-def describe_running_folder(folder: str, excluded: list[str]) -> dict[str, Any]:
-    if not (files := hash_folder(folder, excluded)):
-        return {}
-    listed = [
-        describe_running_file(os.path.join(folder, path), f"sha256:{files[path]['sha256']}")
-        for path in (files if len(files) <= MAX_FOLDER_FILES else ())
-    ]
-    return {
-        "digest": compute_folder_digest(files),
-        "uri": Path(os.path.abspath(folder)).as_uri(),
-        "files": listed,
-    }
+def require_any_digest(items: list[dict[str, Any]]) -> None:
+    """A list of nothing but tags is a mistake in the job."""
+    if items and not any(
+        "digest" in row or row.get("uri", "").startswith("file:") for row in items
+    ):
+        raise CommandError(EXIT_USAGE, f"{items[0]['error']} Nothing was reported.")
 
 
-def parse_running_image(text: str) -> dict[str, Any]:
-    named = _NAMED_ITEM.fullmatch(text)
-    match = _ITEM_DIGEST.fullmatch(named[2] if named else text)
-    if match is None:
-        raise CommandError(
-            EXIT_USAGE,
-            f"{text:.200} has no SHA-256 digest, and a tag does not identify the content. Use "
-            "IMAGE@sha256:…. Nothing was reported.",
-        )
-    return {
-        "digest": match[2].lower(),
-        "uri": match[1] or "",
-        "artifact": named[1] if named else "",
-    }
-
-
-def read_snapshot_input() -> str:
-    if sys.stdin is None or sys.stdin.isatty():
-        raise CommandError(
-            EXIT_USAGE, "Name the files to report, or pipe image references to this command."
-        )
-    content = sys.stdin.buffer.read(MAX_SNAPSHOT_INPUT_BYTES + 1)
-    if len(content) > MAX_SNAPSHOT_INPUT_BYTES:
-        raise CommandError(EXIT_USAGE, "Standard input is larger than 8 MB. Nothing was reported.")
-    is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # from Windows PowerShell
-    return content.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
-
-
-def parse_snapshot_input(text: str) -> list[dict[str, Any]]:
-    """Read lists of references, lines with an image and its digest, and the output of sha256sum."""
-    items = []
-    for line in map(str.strip, text.splitlines()):
-        words = re.findall(r"""[^\s,;"'\[\]]+""", line.partition("#")[0])
-        if checksum := _CHECKSUM_LINE.fullmatch(line):
-            items.append(describe_running_file(checksum[2], f"sha256:{checksum[1]}"))
-        elif _REPO_DIGESTS.fullmatch(line):
-            first, *others = map(parse_running_image, words or ["An image that was never pushed"])
-            items.append({**first, "other_digests": [other["digest"] for other in others]})
-        elif [word.startswith("sha256:") for word in words] == [False, True]:
-            items.append(parse_running_image(f"{words[0].partition('@')[0]}@{words[1]}"))
-        else:
-            if words[1:] == ["None"]:  # how the AWS CLI prints a missing digest
-                words.pop()
-            items += map(parse_running_image, words)
-    return items
+def shorten_file_lists(items: list[dict[str, Any]]) -> None:
+    """Report the largest folders only as a whole, until the request is small enough."""
+    size = len(json.dumps(items))
+    for item in sorted(items, key=lambda item: -len(item.get("files", ()))):
+        if size > MAX_SNAPSHOT_BYTES:
+            size -= len(json.dumps(item.pop("files", ())))
 
 
 # ── main.py ───────────────────────────────────────────────────────────────────────────────────────

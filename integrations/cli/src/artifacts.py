@@ -17,6 +17,7 @@ from integrations.cli.src.history import (
     list_trusted_versions,
 )
 from integrations.cli.src.rebuilds import get_exact_label, list_rebuilt_versions
+from integrations.cli.src.registered_folders import explain_exclusions
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -32,6 +33,8 @@ _CORRECTABLE_FIELDS = {
     "source.outside_commits",
     "source.starting_commit",
 }
+_FOLDER_FIELDS = {"exclude", "files"}
+"""Gatehouse 0.6.0 does not know them."""
 _OPTIONAL_COMMIT_FIELD = re.compile(r"source\.commits\W.*\.(reverts|paths)")
 
 
@@ -94,6 +97,8 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
     if "file_name" in rejected:  # Gatehouse 0.4.0 matches gates only by the artifact's name
         file_name = body.pop("file_name")
         body["artifact"] = body["artifact"] if file_name.endswith(".whl") else file_name
+    for name in rejected & _FOLDER_FIELDS:
+        body.pop(name, None)
     if "source.other_commits" in rejected:
         downgrade_source(body["source"], rejected)
     for match in filter(None, map(_OPTIONAL_COMMIT_FIELD.fullmatch, rejected)):
@@ -102,6 +107,13 @@ def remove_rejected_fields(body: dict[str, Any], rejected: set[str]) -> None:
     for name in ("build_url", "tag_object", "changed_paths", "outside_commits"):
         if f"source.{name}" in rejected:
             body["source"].pop(name, None)
+
+
+def is_correctable(fields: set[str], description: Mapping[str, Any], error: CommandError) -> bool:
+    """Exclusions are never dropped, and neither is their absence if the stored version has some."""
+    if fields & _FOLDER_FIELDS:
+        return error.status == EXIT_USAGE and not description.get("exclude")
+    return bool(fields & _CORRECTABLE_FIELDS) or any(map(_OPTIONAL_COMMIT_FIELD.fullmatch, fields))
 
 
 def post_artifact_version(
@@ -124,9 +136,7 @@ def post_artifact_version(
                     "register --name to choose another."
                 )
                 raise CommandError(error.status, message, error.problem) from error
-            if not (
-                fields & _CORRECTABLE_FIELDS or any(map(_OPTIONAL_COMMIT_FIELD.fullmatch, fields))
-            ):
+            if not is_correctable(fields, description, error):
                 if "rebuild" in rejected and "registered_digest" in error.problem:
                     error.message += " This server does not support --rebuild. Upgrade it."
                 raise
@@ -194,6 +204,8 @@ def is_repeated_build(
 ) -> bool:
     if args.rebuild and has_other_address(description, item):
         return False
+    if set(description.get("exclude", ())) != set(item.get("exclude", ())):
+        return False
     if "digest" in description:
         return bool(description["digest"] == item["digest"])
     body = {**description, "version": item["version"]}
@@ -247,6 +259,7 @@ def find_or_create_version(
         return dict(existing)  # its authors were recorded then
     created = post_artifact_version(client, description, version, args)
     warn_about_ignored_input(client, description, created, args)
+    explain_exclusions(description, client.console)
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
     if count > 1:  # several can belong to one person, or to the Git provider

@@ -102,6 +102,14 @@ def add_register_arguments(parser: argparse.ArgumentParser) -> None:
         "file://, s3://, gs:// or https://",
     )
     parser.add_argument(
+        "--exclude",
+        type=require_non_empty,
+        action="append",
+        default=[],
+        metavar="PATTERN",
+        help="path in the folder that snapshots do not compare, such as /log or '*.pyc'; can be repeated",
+    )
+    parser.add_argument(
         "--attachments",
         action="store_true",
         help="import the SBOMs, signatures and provenance attached to the image (default for a tag)",

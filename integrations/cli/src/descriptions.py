@@ -11,8 +11,9 @@ from typing import Any
 from integrations.cli.src.definitions import DEFINED_KINDS, describe_definition
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
 from integrations.cli.src.files import read_bytes
-from integrations.cli.src.folders import compute_folder_digest, hash_folder
+from integrations.cli.src.folders import hash_folder
 from integrations.cli.src.output import Console
+from integrations.cli.src.registered_folders import describe_folder
 
 MAX_METADATA_BYTES = 64 * 1024 * 1024
 """Metadata can include the full provenance of every target."""
@@ -40,6 +41,9 @@ def describe_artifacts(
 
     An image with only a tag has no digest. The server resolves it on registration.
     """
+    exclude = getattr(args, "exclude", [])
+    if exclude and not os.path.isdir(reference):
+        raise CommandError(EXIT_USAGE, f"--exclude applies only to a folder, not to {reference}.")
     if args.kind in DEFINED_KINDS:
         return [describe_definition(reference, args)]
     targets = read_buildx_targets(reference) if os.path.isfile(reference) else None
@@ -47,8 +51,8 @@ def describe_artifacts(
         descriptions = describe_buildx_images(reference, targets, args.bake_target, console)
     elif os.path.isfile(reference):
         descriptions = [describe_file(reference, args.kind)]
-    elif os.path.isdir(reference) and args.name and (files := hash_folder(reference)):
-        descriptions = [{"kind": "file", "digest": compute_folder_digest(files)}]
+    elif os.path.isdir(reference) and args.name and (files := hash_folder(reference, exclude)):
+        descriptions = [describe_folder(files, exclude, console)]
     else:
         descriptions = [describe_reference(reference, args.name)]
     if args.name:

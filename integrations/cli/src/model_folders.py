@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.errors import EXIT_FAILURE, CommandError
-from integrations.cli.src.folders import compute_folder_digest, hash_folder
+from integrations.cli.src.folders import compare_files, compute_folder_digest, hash_folder
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -64,12 +64,6 @@ def identify_model_folder(
 
 
 def compare_model_files(local: Mapping[str, Any], approved: list[dict[str, Any]]) -> list[str]:
-    """Return one line for each file that differs."""
-    expected = {file["path"]: file for file in approved}
-    lines = [f"added: {path}" for path in sorted(local) if path not in expected]
-    for path, file in expected.items():
-        if path in local and local[path] != file:
-            lines.append(f"changed: {path}")
-        elif path not in local and file["size"]:  # KServe does not download empty files from S3
-            lines.append(f"missing: {path}")
-    return lines
+    """Return one line for each file that differs. KServe does not download empty files from S3."""
+    expected = [file for file in approved if file["size"] or file["path"] in local]
+    return [f"{change}: {path}" for change, path in compare_files(local, expected)]

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import argparse
+import json
 import os
-import re
-import sys
-from pathlib import Path
 from typing import Any
 
 from integrations.cli.src.api_client import ApiClient
@@ -17,19 +15,20 @@ from integrations.cli.src.arguments import (
     require_non_empty,
 )
 from integrations.cli.src.ci import detect_ci
-from integrations.cli.src.descriptions import describe_file, parse_file_name
+from integrations.cli.src.descriptions import describe_file
 from integrations.cli.src.errors import EXIT_FAILURE, EXIT_SUCCESS, EXIT_USAGE, CommandError
-from integrations.cli.src.folders import compute_folder_digest, hash_folder
+from integrations.cli.src.output import Console
+from integrations.cli.src.snapshot_folders import FolderInspector
+from integrations.cli.src.snapshot_items import (
+    NAMED_ITEM,
+    describe_running_file,
+    is_indented_repo_digests,
+    parse_running_image,
+    parse_snapshot_input,
+    read_snapshot_input,
+)
 
-MAX_SNAPSHOT_INPUT_BYTES = 8 * 1024 * 1024
-MAX_FOLDER_FILES = 200
-"""A larger folder is reported only as a whole."""
-
-_NAMED_ITEM = re.compile(r"([A-Za-z0-9][\w./-]*)=(.+)")
-_ITEM_DIGEST = re.compile(r"(?:([^@]+)@)?(sha256:[0-9a-f]{64})", re.IGNORECASE)
-_REPO_DIGESTS = re.compile(r"\[[^\"',\[\]]*\]")
-"""How Docker prints the references of one image. Their digests can differ (moby/moby#36789)."""
-_CHECKSUM_LINE = re.compile(r"([0-9a-f]{64}) [ *](.+)")
+MAX_SNAPSHOT_BYTES = 1536 * 1024
 
 
 def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
@@ -45,7 +44,10 @@ def add_snapshot_arguments(parser: argparse.ArgumentParser) -> None:
     )
     help_text = "longest time between reports, such as 30m (default: unchanged, at first 1h)"
     parser.add_argument("--interval", type=parse_duration, help=help_text)
-    help_text = "name or path pattern to leave out of folders, such as '*.log'; can be repeated"
+    help_text = (
+        "name or end of a path to leave out of folders, such as '*.log', besides the exclusions from "
+        "register; can be repeated"
+    )
     parser.add_argument(
         "--exclude",
         type=require_non_empty,
@@ -63,28 +65,17 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
     """Report the live state of an environment, from a host or a scheduled job."""
     from socket import gethostname
 
-    console, items, is_complete = client.console, [], True
-    for argument in args.items or ["-"]:
-        found = (
-            parse_snapshot_input(read_snapshot_input())
-            if argument == "-"
-            else describe_running_item(argument, args.exclude)
-        )
-        if not found:
-            is_complete = False
-            console.warn(f"Found nothing in {'standard input' if argument == '-' else argument}.")
-        items += found
+    console = client.console
+    path = f"{client.project_path}environments/{args.environment}/snapshots/"
+    items, is_complete = collect_items(args, FolderInspector(client, path, args.exclude), console)
+    require_any_digest(items)
+    shorten_file_lists(items)
     source = args.source or ("ci" if detect_ci().marker or os.environ.get("CI") else gethostname())
-    body: dict[str, Any] = {
-        "source": source,
-        "dry_run": args.dry_run,
-        "artifacts": list({str(item): item for item in items}.values()),
-    }
+    body: dict[str, Any] = {"source": source, "dry_run": args.dry_run, "artifacts": items}
     if args.interval != "":
         body["interval_seconds"] = int(args.interval)
-    path = f"{client.project_path}environments/{args.environment}/snapshots/"
     result = console.result = client.post(path, body, key=None)
-    count, verb = len(body["artifacts"]), "Would report" if args.dry_run else "Reported"
+    count, verb = len(items), "Would report" if args.dry_run else "Reported"
     console.info(
         f"{verb} {count} item{'' if count == 1 else 's'} in {args.environment} as {source}."
     )
@@ -94,93 +85,84 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
             f"{client.url}/config-changes/{result['config_change']}/"
         )
         result.update(client.post(path, {**body, "dry_run": True}, key=None))  # for the differences
-    if result.get("why_not"):
+    unverified = result.get("unverified", [])
+    if result.get("why_not") and not unverified:
         console.warn(f"The live state is unknown. {result['why_not']}")
-    for difference in result.get("differences", ()):
-        console.warn(difference)
-    return EXIT_SUCCESS if is_complete else EXIT_FAILURE
+    for message in (*unverified, *result.get("differences", ())):
+        console.warn(message)
+    has_failed = unverified and any("error" in item for item in items)
+    return EXIT_SUCCESS if is_complete and not has_failed else EXIT_FAILURE
 
 
-def describe_running_item(argument: str, excluded: list[str]) -> list[dict[str, Any]]:
+def collect_items(
+    args: argparse.Namespace, folders: FolderInspector, console: Console
+) -> tuple[list[dict[str, Any]], bool]:
+    """Return the distinct items, and whether every argument had one."""
+    items, is_complete = [], True
+    for argument in args.items or ["-"]:
+        if argument == "-":
+            found = describe_standard_input(console)
+        else:
+            found = describe_running_item(argument, folders)
+        if not found:
+            is_complete = False
+            console.warn(f"Found nothing in {'standard input' if argument == '-' else argument}.")
+        items += found
+    return list({str(item): item for item in items}.values()), is_complete
+
+
+def describe_standard_input(console: Console) -> list[dict[str, Any]]:
+    """An unreadable line stays on the host, because it could contain anything."""
+    text = read_snapshot_input()
+    items, unreadable = parse_snapshot_input(text)
+    if len(items) > 1 and is_indented_repo_digests(text):
+        console.warn(
+            f"Reading the JSON list as {len(items)} containers. If it is the RepoDigests of one "
+            "image, print it on one line, as jq -c does."
+        )
+    for line in unreadable:
+        console.warn(f"Cannot read {line!r:.200} in standard input.")
+    error = "A line of the job's input is not an image with a digest. Check the job's log."
+    return [*items, {"error": error}] if unreadable else items
+
+
+def describe_running_item(argument: str, folders: FolderInspector) -> list[dict[str, Any]]:
     """Return the item, or nothing for a missing path or an empty folder: a deleted file is a change."""
-    named = None if os.path.lexists(argument) else _NAMED_ITEM.fullmatch(argument)
-    text = named[2] if named else argument
-    if os.path.isfile(text):
-        try:
-            item = describe_running_file(text, describe_file(text)["digest"])
-        except OSError as error:
-            raise CommandError(EXIT_USAGE, f"Cannot read {text}: {error.strerror}.") from error
-    elif os.path.isdir(text):
-        item = describe_running_folder(text, excluded)
-    elif ":" in text[2:] and not os.path.isabs(text):
+    named = None if os.path.lexists(argument) else NAMED_ITEM.fullmatch(argument)
+    name, text = named.groups() if named else ("", argument)
+    if os.path.isdir(text):
+        item = folders.describe(text, name)
+    elif ":" in text[2:] and not (os.path.isabs(text) or os.path.isfile(text)):
         item = parse_running_image(text)
     else:
-        item = {}
-    return [{**item, "artifact": named[1]} if named else item] if item else []
+        item = describe_running_path(text)
+    return [{**item, "artifact": name} if name else item] if item else []
 
 
-def describe_running_file(path: str, digest: str) -> dict[str, Any]:
-    name = parse_file_name(path)[0] or os.path.basename(path)
-    uri = Path(os.path.abspath(path)).as_uri()
-    return {"digest": digest, "artifact": name if name.isprintable() else "", "uri": uri}
+def describe_running_path(path: str) -> dict[str, Any]:
+    try:
+        os.stat(path)  # isfile() hides a denied access
+        if os.path.isfile(path):
+            return describe_running_file(path, digest=describe_file(path)["digest"])
+    except (FileNotFoundError, NotADirectoryError):
+        pass
+    except OSError as error:
+        message = f"Cannot read the file: {error.strerror}. Let the job read it."
+        return describe_running_file(path, error=message)
+    return {}
 
 
-def describe_running_folder(folder: str, excluded: list[str]) -> dict[str, Any]:
-    if not (files := hash_folder(folder, excluded)):
-        return {}
-    listed = [
-        describe_running_file(os.path.join(folder, path), f"sha256:{files[path]['sha256']}")
-        for path in (files if len(files) <= MAX_FOLDER_FILES else ())
-    ]
-    return {
-        "digest": compute_folder_digest(files),
-        "uri": Path(os.path.abspath(folder)).as_uri(),
-        "files": listed,
-    }
+def require_any_digest(items: list[dict[str, Any]]) -> None:
+    """A list of nothing but tags is a mistake in the job."""
+    if items and not any(
+        "digest" in row or row.get("uri", "").startswith("file:") for row in items
+    ):
+        raise CommandError(EXIT_USAGE, f"{items[0]['error']} Nothing was reported.")
 
 
-def parse_running_image(text: str) -> dict[str, Any]:
-    named = _NAMED_ITEM.fullmatch(text)
-    match = _ITEM_DIGEST.fullmatch(named[2] if named else text)
-    if match is None:
-        raise CommandError(
-            EXIT_USAGE,
-            f"{text:.200} has no SHA-256 digest, and a tag does not identify the content. Use "
-            "IMAGE@sha256:…. Nothing was reported.",
-        )
-    return {
-        "digest": match[2].lower(),
-        "uri": match[1] or "",
-        "artifact": named[1] if named else "",
-    }
-
-
-def read_snapshot_input() -> str:
-    if sys.stdin is None or sys.stdin.isatty():
-        raise CommandError(
-            EXIT_USAGE, "Name the files to report, or pipe image references to this command."
-        )
-    content = sys.stdin.buffer.read(MAX_SNAPSHOT_INPUT_BYTES + 1)
-    if len(content) > MAX_SNAPSHOT_INPUT_BYTES:
-        raise CommandError(EXIT_USAGE, "Standard input is larger than 8 MB. Nothing was reported.")
-    is_utf16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))  # from Windows PowerShell
-    return content.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
-
-
-def parse_snapshot_input(text: str) -> list[dict[str, Any]]:
-    """Read lists of references, lines with an image and its digest, and the output of sha256sum."""
-    items = []
-    for line in map(str.strip, text.splitlines()):
-        words = re.findall(r"""[^\s,;"'\[\]]+""", line.partition("#")[0])
-        if checksum := _CHECKSUM_LINE.fullmatch(line):
-            items.append(describe_running_file(checksum[2], f"sha256:{checksum[1]}"))
-        elif _REPO_DIGESTS.fullmatch(line):
-            first, *others = map(parse_running_image, words or ["An image that was never pushed"])
-            items.append({**first, "other_digests": [other["digest"] for other in others]})
-        elif [word.startswith("sha256:") for word in words] == [False, True]:
-            items.append(parse_running_image(f"{words[0].partition('@')[0]}@{words[1]}"))
-        else:
-            if words[1:] == ["None"]:  # how the AWS CLI prints a missing digest
-                words.pop()
-            items += map(parse_running_image, words)
-    return items
+def shorten_file_lists(items: list[dict[str, Any]]) -> None:
+    """Report the largest folders only as a whole, until the request is small enough."""
+    size = len(json.dumps(items))
+    for item in sorted(items, key=lambda item: -len(item.get("files", ()))):
+        if size > MAX_SNAPSHOT_BYTES:
+            size -= len(json.dumps(item.pop("files", ())))

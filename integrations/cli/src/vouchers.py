@@ -18,6 +18,8 @@ from integrations.cli.src.reports import upload_reports
 
 def vouch_for_model(client: ApiClient, args: argparse.Namespace) -> dict[str, Any]:
     """Return the voucher. It does not wait for the model's files, because the run may still be open."""
+    if args.exclude:
+        raise CommandError(EXIT_USAGE, "--exclude does not apply to a model in a registry.")
     name, number = args.model
     body: dict[str, Any] = {"digest": hash_own_model(args.references)} if args.references else {}
     status = wait_for_import(client, name, number, args, needs_files=False)

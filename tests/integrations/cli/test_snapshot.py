@@ -1,5 +1,6 @@
 """``gatehouse snapshot``."""
 
+import json
 import subprocess
 import sys
 from pathlib import Path
@@ -11,7 +12,7 @@ from deployments.models import SnapshotSource
 from deployments.views.snapshot_sources import DOCKER_RECIPE
 from portal.models import IdempotencyKey
 from tests import factories
-from tests.deployments.sources.team import SnapshotTeam
+from tests.deployments.sources.team import API, OTHER_DIGEST, SnapshotTeam
 from tests.integrations.cli.test_client import CLIENT
 
 pytestmark = pytest.mark.slow
@@ -29,6 +30,7 @@ def run(team, server, tmp_path):
         stdin=b"",
         command=("snapshot", "production", "--source", "web-1"),
         token=team.host.token,
+        client=CLIENT,
     ):
         environment = {
             "GATEHOUSE_URL": server.url,
@@ -36,7 +38,7 @@ def run(team, server, tmp_path):
             "GATEHOUSE_TOKEN": token,
         }
         result = subprocess.run(
-            [sys.executable, "-I", CLIENT, *command, *args], cwd=tmp_path, env=environment, input=stdin,
+            [sys.executable, "-I", client, *command, *args], cwd=tmp_path, env=environment, input=stdin,
             capture_output=True, check=False, timeout=60,
         )  # fmt: skip
         return result.returncode, result.stderr.decode()
@@ -88,6 +90,9 @@ def test_formats_of_standard_input(team, run):
         f"{api.digest[7:]}  api\n".encode(),
         api.digest.encode(),
         f"[{api.uri}@{factories.digest('earlier index')} {reference}]".encode(),
+        f'["{api.uri}@{OTHER_DIGEST}","{reference}"]'.encode(),
+        json.dumps([[f"{api.uri}@{OTHER_DIGEST}", reference]], indent=2).encode(),
+        json.dumps([[f"{api.uri}:1.0", api.digest], [reference, None]], indent=2).encode(),
     ):
         assert (run(stdin=content), team.health) == ((0, ""), "in_sync"), content
     assert "needs a second person" in run(reference, "--interval", "2h")[1]
@@ -106,6 +111,59 @@ def test_tag_is_rejected(run):
     for status, message in (run("redis:7"), run(stdin=b"redis:7\tNone\n")):
         assert (status, "redis:7 has no SHA-256 digest" in message) == (2, True)
     assert not SnapshotSource.objects.exists()
+
+
+def test_json_list_of_containers_is_not_one_image(team, run):
+    [api] = team.deploy("api")
+    approved, changed = f"{api.uri}@{api.digest}", f"{api.uri}@{OTHER_DIGEST}"
+    for content in (
+        json.dumps([approved, f"redis@{OTHER_DIGEST}"]),
+        json.dumps([approved, f"{api.uri}:hotfix@{OTHER_DIGEST}"]),
+        json.dumps([approved, approved, changed]),
+        json.dumps([approved, changed], indent=2),
+    ):
+        run(approved)
+        output = run(stdin=content.encode())[1]
+        assert (len(team.findings), "print it on one line" in output) == (1, "\n" in content)
+
+
+@pytest.mark.parametrize("missing", ["\tNone", " null", " <none>", ""])
+def test_sidecar_without_digest(team, run, missing):
+    [api] = team.deploy("api")
+    sidecar = f"\npublic.example/logs/router:stable{missing}\n"
+    status, output = run(stdin=f"{api.uri}:1.0\t{api.digest}{sidecar}".encode())
+    assert (status, "web-1/router is not verified" in output) == (1, True)
+
+    target = {"executor": "manual", "sidecars": "public.example/logs/router"}
+    team.review(team.manager.put(f"{API}target/", target, format="json").json())
+
+    assert run(stdin=f"{api.uri}:1.0\t{api.digest}{sidecar}".encode()) == (0, "")
+    assert team.health == "in_sync"
+    assert "Drift detected" in run(stdin=f"{api.uri}:1.0\t{OTHER_DIGEST}{sidecar}".encode())[1]
+
+
+@pytest.mark.parametrize("line", ["[]", "Error: password hunter2 is wrong", "api@sha256:abc"])
+def test_odd_line_is_unknown(team, run, line):
+    [api] = team.deploy("api")
+    status, output = run(stdin=f"{line}\n{api.digest}".encode())
+    assert (status, "not verified" in output, team.findings) == (1, True, [])
+    assert (team.health, len(team.get()["runs"])) == ("unverified", 1)
+    assert "hunter2" not in str(team.get())
+
+
+def test_other_document_is_not_a_list_of_images(run):
+    document = [{"Id": OTHER_DIGEST, "Os": "linux", "RootFS": {"Layers": [OTHER_DIGEST]}}]
+    assert run(stdin=json.dumps(document, indent=2).encode())[0] == 2
+    assert not SnapshotSource.objects.exists()
+
+
+def test_docker_recipe_lists_a_container_whose_image_is_gone(tmp_path):
+    script = "case $1 in ps) echo c1;; inspect) echo sha256:gone;; *) echo; exit 1;; esac"
+    (tmp_path / "docker").write_text(f"#!/bin/sh\n{script}\n")
+    (tmp_path / "docker").chmod(0o755)
+    path = {"PATH": f"{tmp_path}:/usr/bin:/bin"}
+    output = subprocess.check_output(["/bin/sh", "-c", DOCKER_RECIPE], env=path, text=True)
+    assert output.split() == ["sha256:gone"]
 
 
 def test_page_and_manual_have_same_docker_recipe():
