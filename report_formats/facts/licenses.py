@@ -15,7 +15,7 @@ from report_formats.facts.license_names import build_name_index, build_name_key
 from report_formats.parsing.bounded_read import truncate_line
 
 NO_ASSERTION: Final = "NOASSERTION"
-_CUSTOM_LICENSE_PREFIX: Final = "LicenseRef-"
+CUSTOM_LICENSE_PREFIX: Final = "LicenseRef-"
 _MAX_EXPRESSION_LENGTH: Final = 1000
 _INVALID_ID_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9.]+")
 # Debian packages can have hundreds of licenses, which must not be truncated like free text.
@@ -87,7 +87,7 @@ def extract_license_ids(expression: str) -> tuple[str, ...]:
 
 
 def is_spdx_license(license_id: str) -> bool:
-    return license_id.partition(" WITH ")[0] in _get_spdx_ids()
+    return license_id.partition(" WITH ")[0] in get_spdx_ids()
 
 
 def evaluate_license(
@@ -96,8 +96,8 @@ def evaluate_license(
     """Return whether software under the license expression may be used.
 
     Args:
-        allow: identifiers, with shell-style wildcards. If empty, every SPDX license that is not in
-            `deny` is allowed.
+        allow: identifiers or names, with shell-style wildcards. If empty, every SPDX license that is
+            not in `deny` is allowed.
     """
     if expression == NO_ASSERTION:
         return LicenseVerdict.UNKNOWN
@@ -114,12 +114,12 @@ def _evaluate_node(node: Any, allow: tuple[str, ...], deny: tuple[str, ...]) -> 
 def _evaluate_license_id(
     name: str, allow: tuple[str, ...], deny: tuple[str, ...]
 ) -> LicenseVerdict:
-    if name in allow:
-        return LicenseVerdict.ALLOWED  # an exact match overrides a deny pattern like `GPL-*`
+    if name in allow or name in _list_exceptions(allow, deny):
+        return LicenseVerdict.ALLOWED
     names = {name, name.partition(" WITH ")[0]}
-    if _matches_any(names, deny):
+    if _matches_any(names, _resolve_list(deny, is_denied=True)):
         return LicenseVerdict.DENIED
-    if _matches_any(names, allow):
+    if _matches_any(names, _resolve_list(allow, is_denied=False)):
         return LicenseVerdict.ALLOWED
     if not is_spdx_license(name):
         # Names are resolved here, so that stored SBOMs and policies that list a name keep working.
@@ -128,8 +128,61 @@ def _evaluate_license_id(
     return LicenseVerdict.DENIED if allow else LicenseVerdict.ALLOWED
 
 
+@lru_cache(maxsize=8192)
+def resolve_list_entry(entry: str, *, is_denied: bool) -> tuple[str, ...]:
+    """Return the SPDX licenses that an entry of an allow or deny list stands for, if any.
+
+    Denying a GNU version without a suffix, such as `GPL-3.0`, also denies "or later".
+    """
+    if set(entry) & set("*?["):
+        return tuple(name for name in sorted(get_spdx_ids()) if _matches_any({name}, (entry,)))
+    names = extract_license_ids(_normalize_expression(entry))
+    is_family = len(names) == 1 and len(find_spdx_ids(entry)) > 1
+    ids = [spdx_id for name in ([entry] if is_family else names) for spdx_id in find_spdx_ids(name)]
+    if is_denied and "only" not in entry.lower():
+        ids += [name.replace("-only", "-or-later") for name in ids]
+    return tuple(dict.fromkeys(ids))
+
+
+@lru_cache(maxsize=256)
+def _resolve_list(entries: tuple[str, ...], *, is_denied: bool) -> tuple[str, ...]:
+    """Return patterns for the entries, in each spelling that a component's license can have."""
+    patterns: list[str] = []
+    for entry in (part for text in entries for part in split_list_entry(text)):
+        patterns += [entry, entry.removeprefix(CUSTOM_LICENSE_PREFIX)]
+        if not set(entry) & set("*?["):
+            patterns += extract_license_ids(_normalize_expression(entry))
+            patterns += resolve_list_entry(entry, is_denied=is_denied)
+    return tuple(dict.fromkeys(patterns))
+
+
+def split_list_entry(entry: str) -> list[str]:
+    """Return the licenses of an entry that is itself a list, such as `GPL-3.0; AGPL-3.0`."""
+    names: list[str] = []
+    for part in filter(None, (text.strip(" \"'") for text in re.split("[,;]", entry))):
+        words = part.split()
+        names += words if all(map(_is_known, words)) and not _is_known(part) else [part]
+    return [entry] if _is_known(entry) else names
+
+
+def _is_known(entry: str) -> bool:
+    return bool(resolve_list_entry(entry, is_denied=False))
+
+
+@lru_cache(maxsize=256)
+def _list_exceptions(allow: tuple[str, ...], deny: tuple[str, ...]) -> frozenset[str]:
+    """Return the licenses that are allowed one by one, which overrides a deny pattern like `GPL-*`."""
+    return _list_single_licenses(allow) - _list_single_licenses(deny)
+
+
+def _list_single_licenses(entries: tuple[str, ...]) -> frozenset[str]:
+    resolved = (resolve_list_entry(row, is_denied=False) for row in entries if "*" not in row)
+    return frozenset(ids[0] for ids in resolved if len(ids) == 1)
+
+
 def _matches_any(names: set[str], patterns: tuple[str, ...]) -> bool:
-    return any(fnmatchcase(name, pattern) for name in names for pattern in patterns)
+    """SPDX identifiers are not case-sensitive."""
+    return any(fnmatchcase(name.lower(), row.lower()) for name in names for row in patterns)
 
 
 @lru_cache(maxsize=8192)
@@ -144,7 +197,7 @@ def _normalize_expression(license_text: str) -> str:
         parsed = None
     if parsed is None or any(" " in id_ and " WITH " not in id_ for id_ in _collect_ids(parsed)):
         name = _INVALID_ID_CHARACTERS.sub("-", text).strip("-")[:100] or "unnamed"
-        return f"{_CUSTOM_LICENSE_PREFIX}{name}"
+        return f"{CUSTOM_LICENSE_PREFIX}{name}"
     return str(parsed.render())
 
 
@@ -173,13 +226,13 @@ def _get_licensing() -> Any:
 
 @cache
 def _get_name_index() -> Mapping[frozenset[str], tuple[str, ...]]:
-    return build_name_index(_get_spdx_ids())
+    return build_name_index(get_spdx_ids())
 
 
 @cache
-def _get_spdx_ids() -> frozenset[str]:
+def get_spdx_ids() -> frozenset[str]:
     return frozenset(
         str(name)
         for name in _get_licensing().known_symbols
-        if not str(name).startswith(_CUSTOM_LICENSE_PREFIX)
+        if not str(name).startswith(CUSTOM_LICENSE_PREFIX)
     )
