@@ -129,6 +129,8 @@ class CatalogEvent(EventName):
     )
     PASSWORD_RESET = "catalog.password_reset", "{actor} reset their password by email."
     TEAM_CREATED = "catalog.team_created", "{actor} created the team {object}."
+    TEAM_RENAMED = "catalog.team_renamed", "{actor} renamed the team {object} to {name}."
+    TEAM_RETIRED = "catalog.team_retired", "{actor} retired the team {object}."
     TEAM_MEMBER_ADDED = "catalog.team_member_added", "{actor} added {person} to the team {object}."
     TEAM_MEMBER_REMOVED = (
         "catalog.team_member_removed",
@@ -172,6 +174,10 @@ class CatalogEvent(EventName):
     TOKEN_ISSUED = (
         "catalog.token_issued",
         "{actor} issued the token {object}… for {account}, valid until {until}.",
+    )
+    TOKEN_EXPIRING = (
+        "catalog.token_expiring",
+        "{actor} announced that the token {object}… of {account} expires on {until}.",
     )
     TOKEN_REVOKED = "catalog.token_revoked", "{actor} revoked the token {object}… of {account}."
     PENDING_WORK_STOPPED = (

@@ -118,6 +118,8 @@ user_patterns: list[URLPattern | URLResolver] = [
     path(TEAMS_PATH, teams.TeamsPage.as_view(), name="teams"),
     path("people/-/new-team/", teams.NewTeamPage.as_view(), name="new-team"),
     path(TEAM_PATH, teams.TeamPage.as_view(), name="team"),
+    path(f"{TEAM_PATH}rename/", teams.RenameTeam.as_view(), name="rename-team"),
+    path(f"{TEAM_PATH}retire/", teams.RetireTeam.as_view(), name="retire-team"),
     path(f"{TEAM_PATH}members/", teams.AddTeamMember.as_view(), name="add-team-member"),
     path(
         f"{TEAM_PATH}members/<username:username>/remove/",

@@ -1,6 +1,8 @@
 """GitHub's REST API conventions: URLs, headers and App authentication. Sends no requests."""
 
 import time
+from collections.abc import Mapping
+from datetime import datetime
 from typing import Any, Final
 
 import jwt
@@ -50,3 +52,15 @@ def build_installation_token_request(
     """Return the URL and body that request a one-hour token for a single repository."""
     url = f"{api}/app/installations/{installation_id}/access_tokens"
     return url, {"repository_ids": [repository_id], "permissions": permissions}
+
+
+def read_token_expiry(headers: Mapping[str, str]) -> datetime | None:
+    """Return the expiry of a personal access token, as in ``2030-01-01 12:00:00 UTC`` or ``… -0500``.
+
+    https://github.blog/changelog/2021-07-26-expiration-options-for-personal-access-tokens/
+    """
+    text = headers.get("github-authentication-token-expiration", "").replace("UTC", "+0000")
+    try:
+        return datetime.strptime(text, "%Y-%m-%d %H:%M:%S %z")
+    except ValueError:
+        return None

@@ -149,6 +149,7 @@ app.conf.update(
         },
         "record the scheduler heartbeat": {"task": "portal.heartbeat", "schedule": 15.0},
         "delete unused pasted secrets": {"task": "secrets.delete_unused", "schedule": 3600.0},
+        "report expiring credentials": {"task": "secrets.report_expiring", "schedule": 600.0},
         "report exposed secrets": {"task": "secrets.report_exposed", "schedule": 300.0},
         "delete expired idempotency keys": {
             "task": "portal.forget_idempotency_keys",

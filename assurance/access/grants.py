@@ -93,6 +93,7 @@ _USAGE_EVENTS: Final[Mapping[str, Collection[str]]] = {
         "catalog.person_changed",
         "catalog.person_deactivated",
         "catalog.team_created",
+        "catalog.team_retired",
         "catalog.team_member_added",
         "catalog.team_member_removed",
         "catalog.role_created",

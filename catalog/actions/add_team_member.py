@@ -31,6 +31,7 @@ def add_team_member(team: Team, person: User, *, by: User) -> Team:
     person = lock_row(person)
     team = lock_row(team)
     require_global_permission(GlobalPermission.MANAGE_USERS, by)
+    team.require_not_retired()
     forbid_self_change(person, by, "add yourself to a team")
     if not (person.is_person and person.is_active):
         raise InvalidInput.for_field(

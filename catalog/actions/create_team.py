@@ -23,9 +23,12 @@ def create_team(*, slug: str, name: str, by: User) -> Team:
     require_global_permission(GlobalPermission.MANAGE_USERS, by)
     team = Team(slug=slug, name=name)
     check_fields(team, "slug", "name")
-    with reject_duplicates(
-        "slug", f"A team with the slug {slug!r} already exists. Choose another slug."
-    ):
+    message = f"A team with the slug {slug!r} already exists. Choose another slug."
+    if Team.objects.filter(slug=slug).exclude(retired_at=None).exists():
+        message = (
+            f"The slug {slug!r} belongs to a retired team, and is never reused. Choose another."
+        )
+    with reject_duplicates("slug", message):
         team.save(force_insert=True)
     record(CatalogEvent.TEAM_CREATED, subject=team, by=by, name=team.name)
     return team

@@ -131,6 +131,8 @@ def _create_membership(
 def _check_member(project: Project, user: User | None, team: Team | None) -> None:
     if (user is None) == (team is None):
         raise InvalidInput.for_field("user", "Specify either a user or a team.")
+    if team:
+        team.require_not_retired()
     if user is None:
         return
     if not user.is_active:

@@ -1,6 +1,6 @@
 """Bearer token authentication and scope checks."""
 
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
@@ -13,11 +13,13 @@ from rest_framework.exceptions import AuthenticationFailed
 from rest_framework.permissions import SAFE_METHODS, BasePermission
 from rest_framework.request import Request
 
+from audit.entries.timestamps import format_utc
 from audit.recording.origin import set_origin_token
 from catalog.accounts.tokens import TOKEN_PATTERN, hash_token
 from catalog.errors import NotPermitted
 from catalog.models import ApiToken, User
 from catalog.models import TokenScope as Scope
+from common.credential_expiry import NOTICE_PERIOD
 from common.db.prepared_statements import run_prepared_statement
 from common.db.raw_sql import fetch_rows
 
@@ -27,7 +29,7 @@ if TYPE_CHECKING:
     )  # avoids a cycle: DRF imports this module from its settings
 
 INVALID_CREDENTIALS_MESSAGE: Final = (
-    "The bearer token is invalid. It is unknown, expired or revoked, or its account is deactivated."
+    "The bearer token is invalid. It is unknown or revoked, or its account is deactivated."
 )
 _CACHE_ATTRIBUTE: Final = "token_account"
 """Caches the result on the request, because the idempotency middleware authenticates first."""
@@ -43,7 +45,7 @@ UPDATE catalog_apitoken SET last_used_at = %s WHERE id IN (
 
 
 class TokenAuthentication(BaseAuthentication):
-    """Authenticates ``Authorization: Bearer gh_…``. Errors do not reveal why a token is invalid."""
+    """Authenticates ``Authorization: Bearer gh_…``. Errors name the cause only for an expired token."""
 
     def authenticate(self, request: Request | HttpRequest) -> tuple[User, ApiToken] | None:
         """Return the user and token, or None if there is no bearer token. Runs one query.
@@ -75,25 +77,47 @@ def authenticate_bearer_token(authorization: str) -> tuple[User, ApiToken] | Non
     if not TOKEN_PATTERN.fullmatch(plaintext.strip()):
         raise AuthenticationFailed(INVALID_CREDENTIALS_MESSAGE)
     now = timezone.now()
-    token = _find_usable_token(hash_token(plaintext.strip()), now)
+    token = _find_token(hash_token(plaintext.strip()), now)
     if token is None:
         raise AuthenticationFailed(INVALID_CREDENTIALS_MESSAGE)
+    if token.expires_at <= now:
+        raise AuthenticationFailed(_describe_expired_token(token))
     _update_last_used(token, now)
     return token.user, token
 
 
-def _find_usable_token(digest: str, now: datetime) -> ApiToken | None:
-    """Return the token with its user. A prepared equivalent of ``ApiToken.objects.usable()``."""
-    rows = fetch_rows(_build_token_sql(), {"digest": digest, "now": now}, binary=True)
+def _describe_expired_token(token: ApiToken) -> str:
+    page = "your API tokens page" if token.user.is_person else "its service account's page"
+    return (
+        f"The token {token.prefix}… of {token.user.username} expired on "
+        f"{token.expires_at.astimezone(UTC):%Y-%m-%d %H:%M} UTC. Create a new one on {page}."
+    )
+
+
+def get_expiry_headers(token: ApiToken) -> dict[str, str]:
+    """Return the response headers that announce an expiry within the notice period."""
+    headers = {}
+    if token.is_expiring:
+        headers["Gatehouse-Token-Expires"] = format_utc(token.expires_at)
+    if token.secret_expires_at:
+        headers["Gatehouse-Secret-Expires"] = format_utc(token.secret_expires_at)
+    return headers
+
+
+def _find_token(digest: str, now: datetime) -> ApiToken | None:
+    """Return the token with its user, unless it is revoked or the account is deactivated."""
+    params = {"digest": digest, "soon": now + NOTICE_PERIOD}
+    rows = fetch_rows(_build_token_sql(), params, binary=True)
     if not rows:
         return None
-    *row, unconfirmed_roles = rows[0]
+    *row, unconfirmed_roles, secret_expires_at = rows[0]
     token_columns, user_columns = _get_column_names(ApiToken), _get_column_names(User)
     token: ApiToken = ApiToken.from_db(DEFAULT_DB_ALIAS, token_columns, row[: len(token_columns)])
     token.user = User.from_db(DEFAULT_DB_ALIAS, user_columns, row[len(token_columns) :])
     token.user.confirmation_ids = [*token.confirmation_ids, *(unconfirmed_roles or ())]
     token.user.job_source = (token.job_repository, token.job_commit)
     token.user.job_starter = token.job_starter
+    token.secret_expires_at = secret_expires_at
     return token
 
 
@@ -105,10 +129,14 @@ def _build_token_sql() -> str:
         SELECT {", ".join(columns)}, CASE WHEN account.kind = 'service' THEN ARRAY(
             SELECT unnest(confirmation_ids) FROM catalog_membership
             WHERE user_id = account.id AND ended_at IS NULL
+        ) END, CASE WHEN account.kind = 'service' THEN (
+            SELECT min(expires_at) FROM secrets_storedsecret
+            WHERE expires_at < %(soon)s AND ciphertext <> '' AND project_id = (
+                SELECT project_id FROM catalog_serviceaccount WHERE user_id = account.id
+            )
         ) END
         FROM catalog_apitoken token JOIN catalog_user account ON account.id = token.user_id
-        WHERE token.digest = %(digest)s AND token.expires_at > %(now)s AND token.revoked_at IS NULL
-          AND account.is_active
+        WHERE token.digest = %(digest)s AND token.revoked_at IS NULL AND account.is_active
     """  # noqa: S608 -- built from model column names
 
 
@@ -120,7 +148,11 @@ def _get_column_names(model: type[Model]) -> list[str]:
 def recheck_token(request: Request) -> None:
     """Raise ``AuthenticationFailed`` if the token expired or was revoked during a long-polling request."""
     token = request.auth
-    if isinstance(token, ApiToken) and not ApiToken.objects.usable().filter(pk=token.pk).exists():
+    if not isinstance(token, ApiToken):
+        return
+    if token.expires_at <= timezone.now():
+        raise AuthenticationFailed(_describe_expired_token(token))
+    if not ApiToken.objects.usable().filter(pk=token.pk).exists():
         raise AuthenticationFailed(INVALID_CREDENTIALS_MESSAGE)
 
 

@@ -16,10 +16,11 @@ from rest_framework.response import Response
 
 from audit.days import PeriodFilterForm
 from catalog.access.visible_project import find_visible_project
+from catalog.api.authentication import get_expiry_headers
 from catalog.api.json_list import PageFetcher
 from catalog.api.naive_timestamps import add_interpreted_timestamps, find_naive_timestamps
 from catalog.errors import NotFound
-from catalog.models import Environment, Project, User
+from catalog.models import ApiToken, Environment, Project, User
 from catalog.models import TokenScope as Scope
 from catalog.models.project import find_environment
 
@@ -77,8 +78,12 @@ class BaseApiView(GenericAPIView[Any]):
         return dict(instance.validated_data)
 
     def finalize_response(self, request: Request, response: Any, *args: Any, **kwargs: Any) -> Any:
-        """Report in the response how timestamps without a time zone were interpreted."""
+        """Report how timestamps without a time zone were interpreted, and what expires soon."""
         add_interpreted_timestamps(response, self._assumed_utc)
+        token = getattr(request, "_auth", None)  # `auth` would repeat a failed authentication
+        if isinstance(token, ApiToken):
+            for name, value in get_expiry_headers(token).items():
+                response[name] = value
         return super().finalize_response(request, response, *args, **kwargs)
 
     def get_project(self, slug: str) -> Project:

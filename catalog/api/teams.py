@@ -10,6 +10,8 @@ from rest_framework.response import Response
 from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_team import create_team
 from catalog.actions.remove_team_member import remove_team_member
+from catalog.actions.rename_team import rename_team
+from catalog.actions.retire_team import retire_team
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import RelatedNamesField, StrictCharField, StrictSerializer
@@ -28,12 +30,19 @@ class TeamSerializer(serializers.Serializer[Any]):
     directory_groups = serializers.ListField(
         child=serializers.CharField(), help_text="The groups that members are synced from."
     )
+    retired_at = serializers.DateTimeField(allow_null=True)
 
 
 class NewTeamSerializer(StrictSerializer):
     """A new, empty team."""
 
     slug = StrictCharField(max_length=63)
+    name = StrictCharField(max_length=100)
+
+
+class TeamChangesSerializer(StrictSerializer):
+    """A new display name. The slug cannot change."""
+
     name = StrictCharField(max_length=100)
 
 
@@ -60,8 +69,8 @@ class TeamsView(BaseApiView):
 
     @api_operation("teams", "List teams", name="teams_list", response=TeamSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Teams are shared by all projects and visible to all users."""
-        return self.list_response(Team.objects.prefetch_related("members"), TeamSerializer)
+        """Teams are shared by all projects and visible to all users. Retired teams are not listed."""
+        return self.list_response(Team.objects.in_use().prefetch_related("members"), TeamSerializer)
 
     @api_operation(
         "teams",
@@ -85,6 +94,26 @@ class TeamView(BaseApiView):
     def get(self, request: Request, slug: str) -> Response:
         """Includes the team's members."""
         return Response(TeamSerializer(_get_team(slug)).data)
+
+    @api_operation(
+        "teams",
+        "Rename a team",
+        name="teams_update",
+        body=TeamChangesSerializer,
+        response=TeamSerializer,
+        scope=Scope.ADMIN,
+    )
+    def patch(self, request: Request, slug: str) -> Response:
+        """Requires the global permission ``manage_people``."""
+        team = _get_team(slug)
+        renamed = rename_team(team, **self.validate_body(TeamChangesSerializer), by=self.caller)
+        return Response(TeamSerializer(renamed).data)
+
+    @api_operation("teams", "Retire a team", name="teams_retire", status=204, scope=Scope.ADMIN)
+    def delete(self, request: Request, slug: str) -> Response:
+        """Requires ``manage_people``, and a team without members. Its roles end, and its slug stays taken."""
+        retire_team(_get_team(slug), by=self.caller)
+        return Response(status=204)
 
 
 class TeamMembersView(BaseApiView):

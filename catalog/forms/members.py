@@ -34,7 +34,7 @@ class AssignRoleForm(forms.Form):
 
     user = UsernameField(label="User or service account", required=False)
     team = forms.ModelChoiceField(
-        Team.objects.all(), label="Team", required=False, empty_label="No team"
+        Team.objects.in_use(), label="Team", required=False, empty_label="No team"
     )
     role = forms.ModelChoiceField(Role.objects.all(), label="Role", empty_label="Select a role")
     environments = forms.ModelMultipleChoiceField(

@@ -7,6 +7,8 @@ from django import forms
 
 _STOP: Final = "stop"
 _CONTINUE: Final = "go_on"
+KEEP_PENDING_WORK: Final = {"under_way": _CONTINUE}
+"""Initial data for a token that has a replacement."""
 
 
 class PendingWorkForm(forms.Form):

@@ -4,6 +4,7 @@ from django import forms
 
 from audit.privacy.models import ErasureBasis, HoldKind
 from catalog.actions.place_legal_hold import MAX_HOLD_REASON_LENGTH
+from common.forms.numbers import NumberField
 
 
 class ErasureForm(forms.Form):
@@ -35,7 +36,7 @@ class LegalHoldForm(forms.Form):
 class RetentionForm(forms.Form):
     """The retention period of a data class."""
 
-    days = forms.IntegerField(
+    days = NumberField(
         label="Retention period (days)",
         required=False,
         min_value=0,

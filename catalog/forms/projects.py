@@ -6,6 +6,8 @@ from django import forms
 from django.utils.text import slugify
 
 from catalog.models import RiskTier, Tier
+from common.forms.lists import ListField, format_list
+from common.forms.numbers import NumberField
 
 MAX_DESCRIPTION_LENGTH: Final = 2000
 MAX_SLUG_LENGTH: Final = 63
@@ -32,7 +34,10 @@ class SourcePathsField(forms.CharField):
     def prepare_value(self, value: Any) -> Any:
         if not isinstance(value, dict):
             return value
-        return "\n".join(f"{name}: {', '.join(paths)}" for name, paths in value.items())
+        return "\n".join(f"{name}: {format_list(paths)}" for name, paths in value.items())
+
+    def has_changed(self, initial: Any, data: Any) -> bool:
+        return super().has_changed(self.prepare_value(initial), str(data or "").replace("\r", ""))
 
     def clean(self, value: Any) -> dict[str, list[str]] | None:
         """Return None if the field was not submitted, which keeps the setting."""
@@ -45,7 +50,7 @@ class SourcePathsField(forms.CharField):
                 raise forms.ValidationError(
                     f"Start each line with an artifact name and a colon, such as *: {line.strip()}"
                 )
-            setting.setdefault(name.strip(), []).extend(filter(str.strip, paths.split(",")))
+            setting.setdefault(name.strip(), []).extend(ListField(allows_spaces=True).clean(paths))
         return setting
 
 
@@ -101,7 +106,7 @@ class NewEnvironmentForm(forms.Form):
     tier = forms.ChoiceField(
         choices=Tier, help_text="Policies and freezes can apply to environments by tier."
     )
-    position = forms.IntegerField(
+    position = NumberField(
         required=False,
         min_value=0,
         max_value=999,
@@ -135,7 +140,7 @@ class EnvironmentForm(forms.Form):
     tier = forms.ChoiceField(
         choices=Tier, help_text="Policies and freezes can apply to environments by tier."
     )
-    position = forms.IntegerField(
+    position = NumberField(
         min_value=0,
         max_value=999,
         help_text="Position in the promotion order. If it is taken, the other environments shift.",

@@ -141,6 +141,12 @@ class NewTeamForm(forms.Form):
     name = forms.CharField(label="Display name", max_length=100)
 
 
+class RenameTeamForm(forms.Form):
+    """A team's new display name."""
+
+    name = forms.CharField(label="Display name", max_length=100)
+
+
 class UsernameField(forms.CharField):
     """Accepts a username or full name, with suggestions, and returns the username."""
 

@@ -7,6 +7,7 @@ from django.contrib.postgres.fields import ArrayField
 from django.db import models
 from django.utils import timezone
 
+from catalog.errors import InvalidState
 from catalog.models.confirmable import Confirmable
 from catalog.models.project import SLUG_VALIDATOR, Environment, Project
 
@@ -14,6 +15,12 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from catalog.models.user import User
+
+
+class TeamQuerySet(models.QuerySet["Team"]):
+    def in_use(self) -> "TeamQuerySet":
+        """Return the teams that are not retired."""
+        return self.filter(retired_at=None)
 
 
 class Team(models.Model):
@@ -24,12 +31,20 @@ class Team(models.Model):
     members = models.ManyToManyField(settings.AUTH_USER_MODEL, related_name="teams", blank=True)
     directory_groups = ArrayField(models.TextField(), default=list, db_default=[], editable=False)
     """Labels of the identity provider groups that are mapped to this team, for pages and reviews."""
+    retired_at = models.DateTimeField(null=True, blank=True, editable=False)
+
+    objects = TeamQuerySet.as_manager()
 
     class Meta:
         ordering = ["slug"]
 
     def __str__(self) -> str:
         return self.name
+
+    def require_not_retired(self) -> None:
+        """Raise ``InvalidState`` if the team is retired."""
+        if self.retired_at:
+            raise InvalidState(f"The team {self.slug} is retired. Use another team.")
 
     @property
     def audit_stream(self) -> str:

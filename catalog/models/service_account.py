@@ -9,6 +9,7 @@ from django.utils import timezone
 
 from catalog.models.confirmable import Confirmable
 from catalog.models.project import Project
+from common.credential_expiry import NOTICE_PERIOD, SHORT_LIFETIME
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -76,6 +77,13 @@ class ApiTokenQuerySet(models.QuerySet["ApiToken"]):
         timestamp = at or timezone.now()
         return self.filter(revoked_at=None, expires_at__gt=timestamp, user__is_active=True)
 
+    def expiring(self) -> "ApiTokenQuerySet":
+        """Return the usable tokens that expire soon, except short-lived ones."""
+        return self.usable().filter(
+            expires_at__lt=timezone.now() + NOTICE_PERIOD,
+            expires_at__gt=models.F("created_at") + SHORT_LIFETIME,
+        )
+
 
 class ApiToken(Confirmable):
     """A bearer token. Only its SHA-256 digest is stored; 256 random bits need no slow hash."""
@@ -92,19 +100,33 @@ class ApiToken(Confirmable):
     revoked_at = models.DateTimeField(null=True, blank=True)
     work_is_stopped = models.BooleanField(db_default=False)
     """Whether the revocation also stops the token's pending work, including work from in-flight requests."""
+    is_expiry_reported = models.BooleanField(default=False, db_default=False)
     job_repository = models.TextField(blank=True, default="", db_default="")
     job_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
     """The repository and commit in the identity token that it was exchanged for, if any."""
     job_starter = models.JSONField(null=True, blank=True)
     """Who started the job according to that token, as ``{"login"?: …, "email"?: …}``."""
 
+    secret_expires_at: "datetime | None" = None
+    """Set by authentication, if a stored secret of the service account's project expires soon."""
+
     objects = ApiTokenQuerySet.as_manager()
 
     class Meta:
         ordering = ["-id"]
+        indexes = [models.Index(fields=["expires_at"], name="api_token_expiry")]
 
     def __str__(self) -> str:
         return f"{self.name} ({self.prefix}…)"
+
+    @property
+    def is_expiring(self) -> bool:
+        """Whether ``expiring()`` includes this token, given that its account is active."""
+        now = timezone.now()
+        is_short_lived = self.expires_at <= self.created_at + SHORT_LIFETIME
+        return (
+            not (self.revoked_at or is_short_lived) and now < self.expires_at < now + NOTICE_PERIOD
+        )
 
     @property
     def audit_stream(self) -> str:

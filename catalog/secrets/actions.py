@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from datetime import datetime
 from typing import Any, Final
 
 from django.db import transaction
@@ -36,6 +37,7 @@ def set_secret(
     name: str,
     value: str,
     hosts: Sequence[str] | None = None,
+    expires_at: datetime | None = None,
     replace: bool = True,
     by: User,
 ) -> tuple[StoredSecret, bool]:
@@ -45,6 +47,7 @@ def set_secret(
 
     Args:
         hosts: where the value may be sent. None keeps the hosts of an existing secret.
+        expires_at: when the value expires, if it does not state that itself.
         replace: whether an existing secret may be rotated.
 
     Raises:
@@ -56,7 +59,8 @@ def set_secret(
     require_permission(Permission.MANAGE_PROJECT, by, project)
     # A proposal stores the arguments of the reviewed action, so it must only see the ciphertext.
     ciphertext = encrypt_value(project, name, value)
-    return _set_encrypted_secret(project, name, ciphertext, hosts, replace=replace, by=by)
+    expiry = {"expires_at": expires_at} if expires_at else {}  # 0.6.0 may apply the proposal
+    return _set_encrypted_secret(project, name, ciphertext, hosts, replace=replace, **expiry, by=by)
 
 
 @reviewed_action("set_secret")
@@ -67,6 +71,7 @@ def _set_encrypted_secret(
     hosts: Sequence[str] | None,
     *,
     replace: bool,
+    expires_at: datetime | None = None,
     by: User,
 ) -> tuple[StoredSecret, bool]:
     project = lock_row(project)
@@ -83,7 +88,9 @@ def _set_encrypted_secret(
     except SecretUnreadable as error:
         raise InvalidInput.for_field("value", str(error)) from error
     with _review(secret, "Add" if is_new else "Rotate", by=by):
-        save_value(secret, encrypt_value(project, name, value), allowed, by=by)
+        save_value(
+            secret, encrypt_value(project, name, value), allowed, expires_at=expires_at, by=by
+        )
     return secret, is_new
 
 
@@ -122,6 +129,7 @@ def delete_unused_pasted_secrets(project: Project) -> None:
 
 def _delete_value(secret: StoredSecret, *, by: User) -> None:
     secret.ciphertext, secret.hosts, secret.is_pasted, secret.updated_by = "", [], False, by
+    secret.expires_at = None
     secret.save()
     record(SecretEvent.DELETED, subject=secret, by=by)
 

@@ -11,7 +11,12 @@ from rest_framework.response import Response
 from catalog.access.account_authority import require_superuser
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
-from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictDateTimeField,
+    StrictSerializer,
+)
 from catalog.models import TokenScope as Scope
 from catalog.secrets.actions import (
     MANAGE_BINDINGS_ACTION,
@@ -30,6 +35,7 @@ class SecretSerializer(serializers.Serializer[Any]):
     name = serializers.CharField()
     hosts = serializers.ListField(child=serializers.CharField())
     version = serializers.IntegerField(help_text="Increases with every new value.")
+    expires_at = serializers.DateTimeField(allow_null=True, help_text="Null if it is unknown.")
     updated_at = serializers.DateTimeField()
     updated_by = serializers.CharField(source="updated_by.username")
 
@@ -45,6 +51,11 @@ class NewSecretSerializer(StrictSerializer):
         required=False,
         help_text="The hosts that the value may be sent to, such as api.github.com. If omitted, an "
         "existing secret keeps its hosts.",
+    )
+    expires_at = StrictDateTimeField(
+        required=False,
+        allow_null=True,
+        help_text="When the value expires. Not needed for a JWT, a certificate or an Azure SAS.",
     )
 
 

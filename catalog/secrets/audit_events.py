@@ -8,6 +8,8 @@ class SecretEvent(EventName):
 
     CREATED = "secrets.created", "{actor} added the secret {object} ({destination})."
     ROTATED = "secrets.rotated", "{actor} rotated the secret {object} ({destination})."
+    EXPIRY_SET = "secrets.expiry_set", "{actor} set the expiry of the secret {object} to {until}."
+    EXPIRING = "secrets.expiring", "{actor} announced that the secret {object} expires on {until}."
     DELETED = "secrets.deleted", "{actor} deleted the secret {object}."
     REENCRYPTED = "secrets.reencrypted", "{actor} re-encrypted the secret {object}."
     EXPOSED = "secrets.exposed", "{actor} found that the secret name {object} looks like a token."

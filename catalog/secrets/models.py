@@ -7,8 +7,11 @@ from django.contrib.postgres.fields import ArrayField
 from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Coalesce
+from django.utils import timezone
 
 from catalog.models import Project
+from catalog.zones import format_local_time
+from common.credential_expiry import NOTICE_PERIOD
 from common.secret_names import mask_name
 
 
@@ -113,6 +116,7 @@ class StoredSecret(models.Model):
         hosts: the only hosts that the value may be sent to.
         version: increases with every new value.
         is_pasted: whether a form created it for one integration, so that it ends with its last use.
+        expires_at: when the issuer stops accepting the value, if that is known.
     """
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="+", db_index=False)
@@ -121,6 +125,8 @@ class StoredSecret(models.Model):
     hosts = ArrayField(models.CharField(max_length=253), default=list, blank=True)
     version = models.PositiveIntegerField(default=0)
     is_pasted = models.BooleanField(default=False, db_default=False)
+    expires_at = models.DateTimeField(null=True, blank=True)
+    is_expiry_reported = models.BooleanField(default=False, db_default=False)
     updated_at = models.DateTimeField(auto_now=True)
     updated_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
 
@@ -131,6 +137,11 @@ class StoredSecret(models.Model):
         constraints = [
             models.UniqueConstraint(fields=["project", "name"], name="stored_secret_unique_name"),
         ]
+        indexes = [
+            models.Index(
+                fields=["expires_at"], condition=Q(expires_at__isnull=False), name="secret_expiry"
+            )
+        ]
 
     def __str__(self) -> str:
         return mask_name(self.name)
@@ -139,6 +150,18 @@ class StoredSecret(models.Model):
     def is_active(self) -> bool:
         """Whether the secret has a value."""
         return bool(self.ciphertext)
+
+    @property
+    def is_expiring(self) -> bool:
+        """Whether it expires soon, or has expired."""
+        return bool(self.expires_at and self.expires_at < timezone.now() + NOTICE_PERIOD)
+
+    def describe_expiry(self) -> str:
+        """Return a phrase such as "expires on …", or nothing if the expiry is unknown."""
+        if self.expires_at is None:
+            return ""
+        verb = "expired" if self.expires_at <= timezone.now() else "expires"
+        return f"{verb} on {format_local_time(self.expires_at)}"
 
     @property
     def encryption_context(self) -> str:

@@ -9,6 +9,7 @@ from django.utils.functional import cached_property
 
 from catalog.permissions import Permission
 from catalog.secrets.actions import delete_secret, set_secret
+from catalog.secrets.expiry import set_secret_expiry
 from catalog.secrets.exposed.actions import get_exposures_to_resolve
 from catalog.secrets.exposed.masking import exposed_names
 from catalog.secrets.forms import NewSecretForm, RotateSecretForm
@@ -17,6 +18,7 @@ from catalog.secrets.uses import find_secret_uses
 from catalog.views.page import FormPage, PageAction
 from catalog.views.pagination import paginate
 from catalog.views.projects import Breadcrumbs, ProjectPage
+from common.forms.outdated import reject_if_outdated
 
 
 class _BaseSecretsPage(ProjectPage):
@@ -80,19 +82,24 @@ class RotateSecretPage(FormPage, _BaseSecretsPage):
         return [*super().crumbs, ("Secrets", self.get_success_url())]
 
     def get_form(self, data: Any = None) -> forms.Form:
-        return RotateSecretForm(data, initial={"hosts": ", ".join(self.secret.hosts)})
+        return reject_if_outdated(RotateSecretForm(self.secret, data))
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)
+        expiry = self.secret.describe_expiry()
         return {
             **super().get_context(),
             "title": f"Rotate {self.secret}",
-            "lead": "Integrations use the new value from their next request. To change only the "
-            "hosts, enter the current value again.",
+            "lead": (f"The current value {expiry}. " if expiry else "")
+            + "Integrations use the new value from their next request. To change only the hosts, "
+            "enter the current value again. To set only the expiry, leave the value empty.",
             "submit_label": "Rotate secret",
             "cancel_url": self.get_success_url(),
         }
 
     def perform_action(self, fields: dict[str, Any]) -> str:
+        if not fields["value"]:
+            set_secret_expiry(self.secret, fields["expires_at"], by=self.caller)
+            return f"Saved the expiry of {self.secret}."
         set_secret(self.project, name=self.secret.name, **fields, by=self.caller)
         return f"Rotated the secret {self.secret}."

@@ -2,14 +2,18 @@
 
 import re
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Final
 from urllib.parse import urlsplit
+
+from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.errors import InvalidInput
 from catalog.models import Project, User
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.encryption import decrypt_secret, encrypt_secret
+from catalog.secrets.expiry import find_stated_expiry
 from catalog.secrets.models import SecretSource, StoredSecret
 from catalog.secrets.names import reject_token
 from catalog.secrets.reference import SecretRef
@@ -120,11 +124,23 @@ def clean_hosts(hosts: Sequence[str]) -> list[str]:
     return cleaned
 
 
-def save_value(secret: StoredSecret, ciphertext: str, hosts: list[str], *, by: User) -> None:
-    """Store a new value with its audit event, inside the action's transaction."""
+def save_value(
+    secret: StoredSecret,
+    ciphertext: str,
+    hosts: list[str],
+    *,
+    expires_at: datetime | None = None,
+    by: User,
+) -> None:
+    """Store a new value with its audit event, inside the action's transaction.
+
+    Without ``expires_at``, it gets the expiry that the value states, if any.
+    """
     event = SecretEvent.ROTATED if secret.is_active and secret.version else SecretEvent.CREATED
     secret.ciphertext, secret.hosts, secret.updated_by = ciphertext, hosts, by
     secret.version += 1
+    secret.updated_at = timezone.now()
+    secret.expires_at, secret.is_expiry_reported = expires_at or find_stated_expiry(secret), False
     secret.save()
     destination = ", ".join(hosts) or "no host"
     record(event, subject=secret, by=by, destination=destination, version=secret.version)

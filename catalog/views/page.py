@@ -18,6 +18,7 @@ from catalog.errors import DomainError, InvalidState, NotFound, NotPermitted
 from catalog.models import User
 from catalog.protection.errors import ApprovalRequired
 from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form, get_error_status
+from common.forms.outdated import OPENED_VALUES
 
 
 class Page(LoginRequiredMixin, View):
@@ -109,8 +110,10 @@ class PageAction(Page):
         form = self.get_form(request.POST)
         if form is not None and not form.is_valid():
             return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, **{self.form_name: form})
+        fields = form.cleaned_data if form is not None else {}
+        fields.pop(OPENED_VALUES, None)
         try:
-            result = self.run_action(form.cleaned_data if form is not None else {})
+            result = self.run_action(fields)
         except ApprovalRequired as proposal:
             # The change's page shows the advice.
             messages.info(request, proposal.outcome)

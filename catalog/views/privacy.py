@@ -29,6 +29,7 @@ from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
 from catalog.views.users import UserPage, build_user_breadcrumbs
+from common.forms.outdated import reject_if_outdated
 
 MAX_LISTED_HOLDS = 100
 MAX_LISTED_PRUNING_RUNS = 10
@@ -98,7 +99,7 @@ class SetRetentionPage(FormPage):
         self.retention_class = next(matches, None)
         if self.retention_class is None:
             raise NotFound("This data class does not exist.")
-        return RetentionForm(data, initial={"days": self.retention_class.days})
+        return reject_if_outdated(RetentionForm(data, initial={"days": self.retention_class.days}))
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""

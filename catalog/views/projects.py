@@ -4,6 +4,7 @@ from http import HTTPStatus
 from typing import Any
 
 import orjson
+from django.contrib import messages
 from django.db.models import Prefetch, QuerySet
 from django.http import Http404, HttpResponse
 from django.shortcuts import get_object_or_404, redirect
@@ -21,6 +22,7 @@ from catalog.actions.create_environment import create_environment
 from catalog.actions.create_project import create_project
 from catalog.actions.update_environment import update_environment
 from catalog.actions.update_project import update_project
+from catalog.artifacts.recent_paths import describe_unmatched_source_paths
 from catalog.forms.projects import (
     ArchiveReasonForm,
     EnvironmentForm,
@@ -41,6 +43,7 @@ from catalog.permissions import (
 from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
+from common.forms.outdated import reject_if_outdated
 
 Breadcrumbs = list[tuple[str, str]]
 
@@ -162,8 +165,8 @@ class ProjectSettingsPage(FormPage, ProjectPage):
 
     def get_form(self, data: Any = None) -> ProjectSettingsForm:
         names = ProjectSettingsForm.base_fields
-        return ProjectSettingsForm(
-            data, initial={name: getattr(self.project, name) for name in names}
+        return reject_if_outdated(
+            ProjectSettingsForm(data, initial={name: getattr(self.project, name) for name in names})
         )
 
     def get_context(self) -> dict[str, Any]:
@@ -175,10 +178,13 @@ class ProjectSettingsPage(FormPage, ProjectPage):
             "submit_label": "Save changes",
             "cancel_url": reverse("portal:project", args=[self.project.slug]),
             "closing_form": ArchiveReasonForm(),
+            "path_warnings": describe_unmatched_source_paths(self.project),
         }
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        update_project(self.project, **fields, by=self.caller)
+        project = update_project(self.project, **fields, by=self.caller)
+        for warning in describe_unmatched_source_paths(project):
+            messages.warning(self.request, warning)
         return "Project settings saved."
 
     def get_success_url(self) -> str:
@@ -253,7 +259,7 @@ class EnvironmentSettingsPage(FormPage, BaseEnvironmentPage):
     def get_form(self, data: Any = None) -> EnvironmentForm:
         names = EnvironmentForm.base_fields
         initial = {name: getattr(self.environment, name) for name in names}
-        return EnvironmentForm(data, initial=initial)
+        return reject_if_outdated(EnvironmentForm(data, initial=initial))
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)

@@ -24,6 +24,7 @@ from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import FormPage, Page
 from catalog.views.pagination import paginate
 from catalog.views.users import build_user_breadcrumbs
+from common.forms.outdated import reject_if_outdated
 
 
 def get_permission_labels(role: Role) -> list[str]:
@@ -123,7 +124,7 @@ class EditRolePage(LastReviewerWarningMixin, FormPage, RolePage):
 
     def get_form(self, data: Any = None) -> forms.Form:
         initial = {name: getattr(self.role, name) for name in RoleForm.base_fields}
-        return RoleForm(data, initial=initial)
+        return reject_if_outdated(RoleForm(data, initial=initial))
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""

@@ -11,13 +11,16 @@ from django.utils.functional import cached_property
 from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_team import create_team
 from catalog.actions.remove_team_member import remove_team_member
-from catalog.forms.users import NewTeamForm, TeamMemberForm
+from catalog.actions.rename_team import rename_team
+from catalog.actions.retire_team import retire_team
+from catalog.forms.users import NewTeamForm, RenameTeamForm, TeamMemberForm
 from catalog.models import Membership, Project, Team, User
 from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
 from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
 from catalog.views.users import MAX_LISTED_MEMBERSHIPS, build_user_breadcrumbs
+from common.forms.outdated import reject_if_outdated
 
 
 class TeamsPage(Page):
@@ -27,7 +30,7 @@ class TeamsPage(Page):
 
     def get_context(self) -> dict[str, Any]:
         """List teams by slug."""
-        teams = Team.objects.annotate(size=Count("members"))
+        teams = Team.objects.in_use().annotate(size=Count("members"))
         return {
             "teams": paginate(teams, self.request, key="slug"),
             "may_manage": has_global_permission(self.caller, GlobalPermission.MANAGE_USERS),
@@ -56,7 +59,9 @@ class TeamPage(Page):
             .prefetch_related("environments")
             .order_by("project__slug", "pk")[:MAX_LISTED_MEMBERSHIPS]
         )
-        can_manage = has_global_permission(self.caller, GlobalPermission.MANAGE_USERS)
+        can_manage = not self.team.retired_at and has_global_permission(
+            self.caller, GlobalPermission.MANAGE_USERS
+        )
         synced = self.team.synced_members.filter(user=OuterRef("pk"))
         members = self.team.members.annotate(
             is_synced=Exists(synced), is_only_synced=Exists(synced.filter(is_also_manual=False))
@@ -68,7 +73,11 @@ class TeamPage(Page):
             "memberships": roles,
             "may_manage": can_manage,
             "form": TeamMemberForm() if can_manage else None,
+            "rename_form": self.build_rename_form(),
         }
+
+    def build_rename_form(self, data: Any = None) -> RenameTeamForm:
+        return reject_if_outdated(RenameTeamForm(data, initial={"name": self.team.name}))
 
 
 class NewTeamPage(FormPage):
@@ -88,6 +97,26 @@ class NewTeamPage(FormPage):
 
     def get_success_url(self) -> str:
         return reverse("catalog:team", args=[self.created.slug])
+
+
+class RenameTeam(PageAction, TeamPage):
+    """``/people/-/teams/<slug>/rename/``."""
+
+    form_name = "rename_form"
+
+    def get_form(self, data: Any = None) -> RenameTeamForm:
+        require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
+        return self.build_rename_form(data)
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        return f"Renamed the team to {rename_team(self.team, **fields, by=self.caller)}."
+
+
+class RetireTeam(PageAction, TeamPage):
+    """``/people/-/teams/<slug>/retire/``."""
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        return f"Retired the team {retire_team(self.team, by=self.caller)}."
 
 
 class AddTeamMember(PageAction, TeamPage):

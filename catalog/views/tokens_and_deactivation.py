@@ -26,7 +26,8 @@ from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.promote_user import WAIT_AFTER_DEACTIVATION
 from catalog.actions.revoke_token import revoke_token
 from catalog.display.timeline import TimelineEntry, build_timeline_entry
-from catalog.forms.pending_work import PendingWorkForm
+from catalog.forms.members import NewTokenForm
+from catalog.forms.pending_work import KEEP_PENDING_WORK, PendingWorkForm
 from catalog.models import ApiToken, User
 from catalog.permissions import (
     GlobalPermission,
@@ -158,10 +159,27 @@ class ServiceAccountTokenPage(TokenPage, ServiceAccountPage):
             ("Service accounts", reverse("catalog:service-accounts")),
             (self.kwargs["username"], account_url),
         ]
-        return TokenPage.get_context(self) | {
+        context = TokenPage.get_context(self) | {
             "crumbs": crumbs,
             "revoke_url": reverse("catalog:revoke-token", args=self._get_url_args()),
+            **self._get_replacement_context(),
         }
+        if "replacement" in context:
+            context["form"].initial = KEEP_PENDING_WORK
+        return context
+
+    def _get_replacement_context(self) -> dict[str, Any]:
+        """Offer a token with the same name and scopes. Once it exists, revoking keeps the pending work."""
+        token = self.token
+        if not (self.can_revoke and token.is_expiring):
+            return {}
+        later = ApiToken.objects.usable().filter(
+            user=token.user, name=token.name, expires_at__gt=token.expires_at
+        )
+        if replacement := later.first():
+            return {"replacement": replacement}
+        initial = {"name": token.name, "scopes": token.scopes}
+        return {"replace_form": NewTokenForm(token.user, initial=initial)}
 
     def _get_url_args(self) -> list[Any]:
         return [self.kwargs["username"], self.kwargs["pk"]]

@@ -19,7 +19,6 @@ from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.actions.set_password import set_password
 from catalog.actions.update_user import update_user
 from catalog.forms.users import (
-    GlobalPermissionsForm,
     IdentityForm,
     NewUserForm,
     PasswordForm,
@@ -28,7 +27,8 @@ from catalog.forms.users import (
 from catalog.models import Identity, User
 from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.views.page import FormPage, PageAction
-from catalog.views.users import UserPage, build_user_breadcrumbs
+from catalog.views.users import UserPage, build_permissions_form, build_user_breadcrumbs
+from common.forms.outdated import reject_if_outdated
 
 
 class NewUserPage(FormPage):
@@ -66,7 +66,7 @@ class EditUserPage(FormPage, UserPage):
 
     def get_form(self, data: Any = None) -> forms.Form:
         initial = {name: getattr(self.person, name) for name in UserProfileForm.base_fields}
-        return UserProfileForm(data, initial=initial)
+        return reject_if_outdated(UserProfileForm(data, initial=initial))
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
@@ -156,8 +156,11 @@ class RemoveIdentity(PageAction, UserPage):
 class SetGlobalPermissions(PageAction, UserPage):
     """``/people/<username>/portal-permissions/``."""
 
-    form_class = GlobalPermissionsForm
     form_name = "permissions_form"
+
+    def get_form(self, data: Any = None) -> forms.Form:
+        granted = self.person.user_permissions.values_list("codename", flat=True)
+        return build_permissions_form(set(granted), data)
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         set_global_permissions(self.person, permissions=fields["permissions"], by=self.caller)

@@ -1,5 +1,6 @@
 """The user list and user detail pages."""
 
+from collections.abc import Collection
 from typing import Any
 
 from django.db.models import Count, OuterRef, Q, QuerySet, Subquery, Value
@@ -19,6 +20,7 @@ from catalog.permissions import (
 )
 from catalog.views.page import Page
 from catalog.views.pagination import paginate
+from common.forms.outdated import reject_if_outdated
 
 MAX_LISTED_MEMBERSHIPS = 200
 
@@ -84,7 +86,6 @@ class UserPage(Page):
 
     def _get_private_context(self, person: User) -> dict[str, Any]:
         granted = set(person.user_permissions.values_list("codename", flat=True))
-        names = [name.value.partition(".")[2] for name in GlobalPermission]
         return {
             "identities": person.identities.order_by("kind", "value"),
             "identity_form": IdentityForm(),
@@ -93,10 +94,14 @@ class UserPage(Page):
                 for name, title in GLOBAL_PERMISSION_LABELS.items()
                 if name.value.partition(".")[2] in granted
             ],
-            "permissions_form": GlobalPermissionsForm(
-                initial={"permissions": [name for name in names if name in granted]}
-            ),
+            "permissions_form": build_permissions_form(granted),
         }
+
+
+def build_permissions_form(granted: Collection[str], data: Any = None) -> GlobalPermissionsForm:
+    names = [name.value.partition(".")[2] for name in GlobalPermission]
+    initial = {"permissions": [name for name in names if name in granted]}
+    return reject_if_outdated(GlobalPermissionsForm(data, initial=initial))
 
 
 class AccountByPseudonymRedirect(Page):

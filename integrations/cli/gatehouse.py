@@ -600,6 +600,11 @@ MIN_CUT_SECONDS = 1.0
 """A long poll that fails sooner was not held, so the failure is an outage."""
 LONG_POLL_GRACE_SECONDS = 20.0
 """How late a busy server may respond to a long poll."""
+EXPIRY_MESSAGES = {
+    "gatehouse-token-expires": "This API token expires on {} UTC. Create its replacement in Gatehouse.",
+    "gatehouse-secret-expires": "A stored secret of this project is valid only until {} UTC. A project "
+    "administrator can rotate it on the Secrets page.",
+}
 
 
 class PollCutError(Exception):
@@ -622,6 +627,7 @@ class ApiClient:
         self.fail_open = WaitBudget() if getattr(args, "fail_open", False) else None
         self._project: str = args.project
         self._has_responded = False
+        self._announced: set[str] = set()
 
     def wait(self, function: Callable[[], Any]) -> Any:
         """Call a function that waits for the server, within the time limit of ``--fail-open``."""
@@ -729,6 +735,7 @@ class ApiClient:
         response: HttpResponse = self.wait(
             lambda: self._send_with_retries(method, path, body, headers, hold)
         )
+        self._announce_expiry(response)
         is_expected = (
             response.headers.get("content-type", "").startswith("text/csv")
             if is_csv
@@ -741,6 +748,13 @@ class ApiClient:
         # A proxy without a backend may answer 404 or redirect; only Gatehouse sends a code.
         error.is_outage = "code" not in error.problem and response.status not in {401, 403, 413}
         raise error
+
+    def _announce_expiry(self, response: HttpResponse) -> None:
+        """Print each warning once."""
+        for header, message in EXPIRY_MESSAGES.items():
+            if header in response.headers and header not in self._announced:
+                self._announced.add(header)
+                self.console.warn(message.format(response.headers[header][:16].replace("T", " ")))
 
     def _send_with_retries(
         self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], hold: float

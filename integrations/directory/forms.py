@@ -36,7 +36,7 @@ class TeamMappingForm(forms.Form):
     """Maps a group to a team."""
 
     group = _build_group_field()
-    team = forms.ModelChoiceField(Team.objects.all(), label="Team", empty_label="Select a team")
+    team = forms.ModelChoiceField(Team.objects.in_use(), label="Team", empty_label="Select a team")
 
 
 class RoleMappingForm(forms.Form):

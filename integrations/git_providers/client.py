@@ -10,6 +10,7 @@ from urllib.parse import urlencode, urljoin, urlsplit
 
 import orjson
 
+from common.github import read_token_expiry
 from common.http.guard import OutboundRequestError, OutboundResponse, send
 from common.rate_limits import get_rate_limit_delay
 from integrations.outbound.client import IntegrationError, TransientError
@@ -44,13 +45,16 @@ class RepositoryClient:
         headers: includes the token, if there is one.
         has_moved: whether the provider redirected a request because the repository moved.
         links: the ``Link`` header of the last response.
+        token_expires_at: the token's expiry, if a response stated it.
     """
 
     provider_title: str
     base_url: str
     headers: Mapping[str, str]
+    created_at: datetime = field(default_factory=lambda: datetime.now(UTC), init=False)
     has_moved: bool = field(default=False, init=False)
     links: str = field(default="", init=False)
+    token_expires_at: datetime | None = field(default=None, init=False)
 
     def get(self, path: str = "", /, **params: str | int) -> Any:
         """Like ``get_content``, for a JSON response."""
@@ -74,6 +78,7 @@ class RepositoryClient:
             response = self._send(url)
             if response.status not in _REDIRECT_STATUSES:
                 self.links = response.headers.get("link", "")
+                self.token_expires_at = read_token_expiry(response.headers) or self.token_expires_at
                 return self._parse_response(response)
             url = self._resolve_redirect(url, response)
             self.has_moved = True

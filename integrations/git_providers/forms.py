@@ -1,9 +1,14 @@
 """The form for adding a repository."""
 
+from typing import Any
+
 from django import forms
 
 from catalog.forms.conditional_fields import show_field_when
 from catalog.secrets.fields import CredentialField
+from common.forms.lists import ListField
+from common.forms.outdated import reject_if_outdated
+from integrations.git_providers.models import Repository
 from integrations.git_providers.registry import get_git_providers
 
 
@@ -40,3 +45,14 @@ class RepositoryForm(forms.Form):
         if isinstance(provider_field, forms.ChoiceField):
             choices = [(name, provider.title) for name, provider in get_git_providers().items()]
             provider_field.choices = [("", "Detect from URL"), *choices]
+
+
+class ReleaseBranchesForm(forms.Form):
+    """The branches whose code reviews count."""
+
+    release_branches = ListField(label="Release branches")
+
+    @classmethod
+    def for_repository(cls, repository: Repository, data: Any = None) -> "ReleaseBranchesForm":
+        initial = {"release_branches": list(repository.branches)}
+        return reject_if_outdated(cls(data, initial=initial, auto_id=False))

@@ -8,6 +8,9 @@ import structlog
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion
+from catalog.secrets.expiry import record_observed_expiry
+from catalog.secrets.stored import find_stored_secret
+from common.credential_expiry import SHORT_LIFETIME
 from deployments.live_state.deployed_versions import get_deployed_states
 from integrations.git_providers.agent_commits import attribute_agent_commits
 from integrations.git_providers.client import RepositoryClient, ResourceNotFound
@@ -81,6 +84,7 @@ def _fetch_comparisons(repository: Repository, client: RepositoryClient) -> None
     provider = get_git_providers()[repository.forge]
     try:
         check_connection(repository, client)
+        _record_token_expiry(repository, client)
         attribute_agent_commits(repository, provider, client)
         for step in _get_missing_ranges(repository):
             comparison = repository.comparisons.filter(base=step.base, head=step.head).first()
@@ -116,6 +120,15 @@ def _fetch_comparisons(repository: Repository, client: RepositoryClient) -> None
         raise TransientError(
             f"Cannot find {repository} at {provider.title}. The repository {hint}, or it has moved."
         ) from error
+
+
+def _record_token_expiry(repository: Repository, client: RepositoryClient) -> None:
+    expires_at = client.token_expires_at
+    if not (repository.secret and expires_at) or expires_at < timezone.now() + SHORT_LIFETIME:
+        return
+    secret = find_stored_secret(get_token_secret_ref(repository))
+    if secret and secret.expires_at != expires_at and secret.updated_at < client.created_at:
+        record_observed_expiry(secret, expires_at)
 
 
 def _get_missing_ranges(repository: Repository) -> Iterator[ArtifactCommitRange]:

@@ -6,7 +6,12 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any, ClassVar, Final
 
-from catalog.models import EnvironmentUserObjectPermission, User, UserKind
+from catalog.models import (
+    EnvironmentUserObjectPermission,
+    ProjectUserObjectPermission,
+    User,
+    UserKind,
+)
 from catalog.permissions import Permission
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
@@ -252,6 +257,15 @@ def get_holder_ids(permission: Permission, context: EventContext) -> set[int]:
     grants = EnvironmentUserObjectPermission.objects.with_permission(permission.codename)
     environment_grants = grants.filter(content_object_id=context.environment_id)
     return set(environment_grants.values_list("user_id", flat=True))
+
+
+def get_administrator_ids(permission: Permission, context: EventContext) -> set[int]:
+    """Return the IDs of the users with the permission in the event's project, or else the superusers."""
+    grants = ProjectUserObjectPermission.objects.with_permission(permission.codename).filter(
+        content_object__slug=context.event.project or "", user__kind=UserKind.PERSON
+    )
+    superusers = User.objects.filter(is_superuser=True).values_list("pk", flat=True)
+    return set(grants.values_list("user", flat=True) or superusers)
 
 
 def fall_back_to_deployers(user_ids: Collection[int], context: EventContext) -> Collection[int]:

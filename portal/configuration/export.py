@@ -78,9 +78,11 @@ def _find_shared_objects(
         .order_by("name")
     )
     roles = Role.objects.filter(built_in=False).order_by("slug")
-    teams = Team.objects.prefetch_related(
-        "members", "synced_members", "group_mappings__provider"
-    ).order_by("slug")
+    teams = (
+        Team.objects.in_use()
+        .prefetch_related("members", "synced_members", "group_mappings__provider")
+        .order_by("slug")
+    )
     if only_used:
         active = [version.policy_id for state in states for version in state.policies.values()]
         policies = policies.filter(pk__in=active)

@@ -27,6 +27,11 @@ would scan all users' approvals.
 """
 
 
+IS_UNARCHIVED_SQL: Final = (
+    "NOT EXISTS (SELECT FROM catalog_project WHERE id = cr.project_id AND archived_at IS NOT NULL)"
+)
+
+
 def build_can_deploy_sql(environment: str, permission: Permission = Permission.DEPLOY) -> str:
     """Return an SQL condition: the user has the permission on the environment in the given column."""
     codenames = ", ".join(f"'{name}'" for name in get_granting_codenames(permission.codename))
@@ -38,6 +43,18 @@ def build_can_deploy_sql(environment: str, permission: Permission = Permission.D
           ))
           AND (held.expires_at IS NULL OR held.expires_at > statement_timestamp())
     ))"""  # noqa: S608 -- composed of constants
+
+
+def build_administers_sql(project: str, permission: Permission) -> str:
+    """Return an SQL condition: the user has the permission in the project in the given column."""
+    return f"""(((SELECT is_superuser FROM catalog_user WHERE id = %(caller)s) OR {project} = ANY(ARRAY(
+        SELECT content_object_id FROM catalog_projectuserobjectpermission held
+        WHERE held.user_id = %(caller)s
+          AND (held.expires_at IS NULL OR held.expires_at > statement_timestamp())
+          AND held.permission_id = ANY(ARRAY(
+              SELECT id FROM auth_permission WHERE codename = '{permission.codename}'
+          ))
+    ))))"""  # noqa: S608 -- composed of constants
 
 
 class InboxSection:

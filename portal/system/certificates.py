@@ -10,11 +10,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final, NamedTuple
 
-import jwt
 import yaml
-from cryptography.x509 import load_pem_x509_certificates
 from django.conf import settings
 from django.core.cache import cache
+
+from common.credential_expiry import read_certificate_expiry, read_token_time
 
 _CERTIFICATE_SETTINGS: Final = (
     "KUBERNETES_CREDENTIALS_DIR",
@@ -47,7 +47,10 @@ def refresh_certificate_expiry() -> None:
     """Read and cache the expiry dates, at most once per refresh interval."""
     if cache.add(f"{_CACHE_KEY}:read", 1, _REFRESH_SECONDS):
         files = list(_read_mounted_files())
-        for key, read in ((_CACHE_KEY, _get_expiry), (_TOKENS_CACHE_KEY, _get_token_expiry)):
+        for key, read in (
+            (_CACHE_KEY, read_certificate_expiry),
+            (_TOKENS_CACHE_KEY, _get_token_expiry),
+        ):
             found = {name: expiry for name, content in files if (expiry := read(content))}
             cache.set(key, found, 3 * _REFRESH_SECONDS)
 
@@ -90,23 +93,9 @@ def _extract_from_kubeconfig(name: str, content: bytes) -> Iterator[tuple[str, b
                     yield f"{name}, {kind} {entry['name']}", value
 
 
-def _get_expiry(pem: bytes) -> datetime | None:
-    """Return a chain's earliest expiry or a CA bundle's latest, or None without certificates."""
-    try:
-        certificates = load_pem_x509_certificates(pem)
-    except ValueError:
-        return None
-    expiry_dates = [certificate.not_valid_after_utc for certificate in certificates]
-    is_chain = certificates[0].issuer != certificates[0].subject
-    return min(expiry_dates) if is_chain else max(expiry_dates)
-
-
 def _get_token_expiry(content: bytes) -> TokenExpiry | None:
-    """Service account tokens are JWTs. Only the cluster can verify them."""
-    try:
-        claims = jwt.decode(content.strip(), options={"verify_signature": False})
-        expires_at = datetime.fromtimestamp(claims["exp"], UTC)
-        lifetime = expires_at - datetime.fromtimestamp(claims.get("iat", 0), UTC)
-    except (jwt.PyJWTError, KeyError, TypeError, ValueError, OverflowError, OSError):
+    expires_at = read_token_time(content, "exp")
+    if expires_at is None:
         return None
+    lifetime = expires_at - (read_token_time(content, "iat") or datetime.fromtimestamp(0, UTC))
     return TokenExpiry(expires_at, expires_at - datetime.now(UTC) < lifetime * _RENEWAL_MARGIN)

@@ -12,7 +12,7 @@ from catalog.models import ApiToken, TokenScope
 def create_api_token(user, scopes=tuple(TokenScope.values), **fields):
     """Create an API token directly in the database and return its plain text."""
     plain, prefix, digest = generate_token()
-    fields = {"name": "test", "expires_at": timezone.now() + timedelta(days=1)} | fields
+    fields = {"name": "test", "expires_at": timezone.now() + timedelta(days=30)} | fields
     ApiToken.objects.create(
         user=user, prefix=prefix, digest=digest, scopes=list(scopes), created_by=user, **fields
     )

@@ -52,6 +52,7 @@ def map_group_to_team(
     mapping = GroupMapping(provider=provider, group=group, created_by=by)
     members = _check_group(mapping)
     mapping.team = lock_row(team)
+    mapping.team.require_not_retired()
     _review(mapping, members, is_removal=False)
     _create(mapping, members)
     return mapping

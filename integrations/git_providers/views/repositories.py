@@ -7,6 +7,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
 
+from catalog.errors import InvalidInput
 from catalog.permissions import Permission
 from catalog.secrets.form_page import CredentialFormPage, offer_secrets
 from catalog.secrets.models import SecretSource
@@ -14,7 +15,7 @@ from catalog.views.projects import ProjectPage
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.actions.set_release_branches import set_release_branches
-from integrations.git_providers.forms import RepositoryForm
+from integrations.git_providers.forms import ReleaseBranchesForm, RepositoryForm
 from integrations.git_providers.pending_branches import find_pending_branch_changes
 from integrations.git_providers.registry import get_git_providers
 
@@ -37,7 +38,12 @@ class RepositoriesPage(CredentialFormPage, ProjectPage):
         return {
             **super().get_context(),
             "repositories": [
-                (repository, providers[repository.forge].title, pending.get(repository.pk))
+                (
+                    repository,
+                    providers[repository.forge].title,
+                    pending.get(repository.pk),
+                    ReleaseBranchesForm.for_repository(repository),
+                )
                 for repository in repositories
             ],
             "is_asking": any(
@@ -71,7 +77,10 @@ class SetReleaseBranchesAction(RepositoryAction):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         repository = get_object_or_404(self.project.repositories, pk=self.kwargs["pk"])
-        names = self.request.POST.get("release_branches", "").replace(",", " ").split()
+        form = ReleaseBranchesForm.for_repository(repository, self.request.POST)
+        for errors in form.errors.values():
+            raise InvalidInput(str(errors[0]))
+        names = form.cleaned_data["release_branches"]
         set_release_branches(repository.pk, release_branches=names, by=self.caller)
         return "Release branches saved."
 

@@ -5,10 +5,9 @@ from typing import Final
 
 from django.urls import reverse
 
-from catalog.models import ProjectUserObjectPermission, User
 from catalog.permissions import Permission
 from catalog.secrets.audit_events import SecretEvent
-from integrations.notifications.kind import NotificationType
+from integrations.notifications.kind import NotificationType, get_administrator_ids
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url
 
@@ -25,11 +24,7 @@ class SecretExposedNotification(NotificationType):
     verb = "exposed"
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:
-        grants = ProjectUserObjectPermission.objects.with_permission(
-            Permission.MANAGE_PROJECT.codename
-        ).filter(content_object__slug=context.event.project or "")
-        superusers = User.objects.filter(is_superuser=True).values_list("pk", flat=True)
-        return set(grants.values_list("user", flat=True) or superusers)
+        return get_administrator_ids(Permission.MANAGE_PROJECT, context)
 
     def compose(self, context: EventContext, message_id: str) -> Message:
         project = context.event.project or ""

@@ -6,6 +6,7 @@ from catalog.access.role_permissions import clean_role_permissions
 from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_role import create_role, find_replaceable_role
 from catalog.actions.create_team import create_team
+from catalog.actions.rename_team import rename_team
 from catalog.actions.update_role import update_role
 from catalog.errors import InvalidInput
 from catalog.models import Role, Team, User
@@ -49,11 +50,19 @@ def apply_role(run: Run, entry: Entry) -> None:
 
 
 def apply_team(run: Run, entry: Entry) -> None:
-    """Create a team and add its missing members and group mappings."""
+    """Create or rename a team, and add its missing members and group mappings."""
     slug = entry["slug"]
     team = Team.objects.filter(slug=slug).first()
+    if team and team.retired_at:
+        message = (
+            f"The team {slug} is retired, and its slug is never reused. Remove it from the file."
+        )
+        run.source.reject((*entry.path, "slug"), message)
+        return
     if team:
-        run.require_unchanged(entry, f"the team {slug}", {"name": team.name})
+        if changed := find_differences({"name": team.name}, entry):
+            change = Change("update", "team", slug, entry.path, {"name": team.name}, changed)
+            run.perform(change, partial(rename_team, team, **changed, by=run.user))
     elif run.can_create(entry):
         change = Change("create", "team", slug, entry.path, after=entry.pick("name"))
         team = run.perform(change, partial(create_team, slug=slug, name=entry["name"], by=run.user))

@@ -5,28 +5,21 @@ from typing import Final
 
 from django.urls import reverse
 
+from catalog.permissions import Permission
 from catalog.secrets.models import ExposedSecret
 from portal.inbox.row import InboxRow
-from portal.inbox.section import InboxSection
+from portal.inbox.section import InboxSection, build_administers_sql
 
 
 class ExposedSecretsSection(InboxSection):
     name = "exposed_secrets"
     title = "Exposed tokens"
     position = 4
-    source = """(
-            SELECT id AS number, project_id FROM secrets_exposedsecret
-            WHERE state IN ('new', 'reported') AND (
-                (SELECT is_superuser FROM catalog_user WHERE id = %(caller)s)
-                OR project_id = ANY(ARRAY(
-                    SELECT content_object_id FROM catalog_projectuserobjectpermission
-                    WHERE user_id = %(caller)s
-                      AND (expires_at IS NULL OR expires_at > statement_timestamp())
-                      AND permission_id = ANY(ARRAY(
-                          SELECT id FROM auth_permission WHERE codename = 'manage_project'
-                      ))
-                )))
-        ) cr WHERE true"""
+    source = f"""(
+            SELECT id AS number, project_id FROM secrets_exposedsecret exposed
+            WHERE state IN ('new', 'reported')
+              AND {build_administers_sql("exposed.project_id", Permission.MANAGE_PROJECT)}
+        ) cr WHERE true"""  # noqa: S608 -- composed of constants
     needs_action = True
     lists_requests = False
 

@@ -1,7 +1,6 @@
 """Expiry of certificates and service account tokens."""
 
 from collections.abc import Iterator
-from datetime import timedelta
 from typing import Final
 
 from django.db.models import F
@@ -10,11 +9,10 @@ from django.utils import timezone
 
 from catalog.models import ApiToken, ServiceAccount
 from catalog.zones import format_local_time
+from common.credential_expiry import NOTICE_PERIOD
 from integrations.directory.models import ScimToken
 from portal.system.certificates import get_certificate_expiry, get_token_expiry
 from portal.system.component import Component, ComponentGroup, ComponentStatus
-
-WARNING_PERIOD: Final = timedelta(days=14)
 
 
 def _check_expiry() -> Iterator[Component]:
@@ -34,7 +32,7 @@ def _check_certificates() -> Iterator[Component]:
             next_step="Make sure that Celery beat and a worker are running.",
         )
     for name, expires_at in (expiry_dates or {}).items():
-        expires_soon = expires_at < now + WARNING_PERIOD
+        expires_soon = expires_at < now + NOTICE_PERIOD
         yield Component(
             name=name,
             status=ComponentStatus.BAD if expires_soon else ComponentStatus.GOOD,
@@ -53,7 +51,7 @@ def _check_cluster_tokens() -> Iterator[Component]:
     now = timezone.now()
     for name, token in get_token_expiry().items():
         status, next_step = ComponentStatus.GOOD, ""
-        if token.is_overdue and token.at < now + WARNING_PERIOD:
+        if token.is_overdue and token.at < now + NOTICE_PERIOD:
             status, next_step = ComponentStatus.BAD, "Write a new token to the same file."
         verb = "expired" if token.is_overdue and token.at < now else "expires"
         message = f"The token {verb} on {format_local_time(token.at)}."
@@ -65,8 +63,8 @@ def _check_tokens() -> Iterator[Component]:
     now = timezone.now()
     expiring = ApiToken.objects.usable(now).filter(
         user__in=ServiceAccount.objects.values("user"),
-        expires_at__lt=now + WARNING_PERIOD,
-        created_at__lt=F("expires_at") - WARNING_PERIOD,
+        expires_at__lt=now + NOTICE_PERIOD,
+        created_at__lt=F("expires_at") - NOTICE_PERIOD,
         last_used_at__isnull=False,
     )
     for token in expiring.select_related("user").order_by("expires_at"):
@@ -82,7 +80,7 @@ def _check_tokens() -> Iterator[Component]:
 def _check_scim_tokens() -> Iterator[Component]:
     """Yield tokens in use that expire soon, because deactivations stop arriving afterwards."""
     expiring = ScimToken.objects.usable().filter(
-        expires_at__lt=timezone.now() + WARNING_PERIOD, last_used_at__isnull=False
+        expires_at__lt=timezone.now() + NOTICE_PERIOD, last_used_at__isnull=False
     )
     for token in expiring.select_related("provider").order_by("expires_at"):
         yield Component(

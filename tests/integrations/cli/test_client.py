@@ -3,11 +3,14 @@
 import json
 import subprocess
 import sys
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
+from django.utils import timezone
 
 from catalog.models import ArtifactVersion
+from catalog.secrets.actions import set_secret
 from integrations.ci_gates.actions.connect import connect_ci_system
 from integrations.ci_gates.models import GateRequest
 from integrations.cli import gatehouse
@@ -344,3 +347,13 @@ def test_check_names_a_gate_that_checked_nothing(run, world):
     world.policy("models", gates=[gate | {"applies_to": {"kinds": ["model"]}}])
     ship(run)
     assert "auc: Not applicable." in run("check", "staging").stdout
+
+
+def test_expiring_token_and_secret_are_announced_once(world, run):
+    assert "expires" not in ship(run).stderr
+    token = factories.token(world.service_account.user, days=1)
+    soon = timezone.now() + timedelta(days=3)
+    set_secret(world.project, name="gitlab", value="opaque", expires_at=soon, by=factories.admin())
+    result = ship(run, GATEHOUSE_TOKEN=token)
+    assert result.stderr.count("gatehouse: This API token expires on 20") == 1
+    assert result.stderr.count(f"is valid only until {soon:%Y-%m-%d %H:%M} UTC") == 1

@@ -3,6 +3,7 @@
 import pytest
 
 from catalog.errors import AlreadyExists, InvalidInput, NotPermitted
+from catalog.secrets.actions import set_secret
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.notifier_job import JOB
@@ -222,3 +223,14 @@ def test_project_admin_adds_and_removes_repositories(world):
         add_repository(world.project, address="https://github.com/Acme/API", by=world.oskar)
     remove_repository(repository.pk, by=world.oskar)
     assert not world.project.repositories.active()
+
+
+def test_expiry_that_github_reports_is_stored(world, github, change, add_and_sync):
+    secret, _ = set_secret(
+        world.project, name="pat", value="t0ken", hosts=["127.0.0.1"], by=world.oskar
+    )
+    header = {"github-authentication-token-expiration": "2099-01-01 00:00:00 UTC"}
+    github.respond("", {"name": "api", "default_branch": "main"}, **header)
+    add_and_sync(github, secret="pat")
+    secret.refresh_from_db()
+    assert secret.expires_at.year == 2099

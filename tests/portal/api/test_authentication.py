@@ -46,14 +46,11 @@ def test_missing_token_returns_401_with_challenge(anonymous_client):
 @pytest.mark.parametrize(
     "invalidate",
     [
-        lambda token, user: ApiToken.objects.update(
-            expires_at=timezone.now() - timedelta(seconds=1)
-        ),
         lambda token, user: ApiToken.objects.update(revoked_at=timezone.now()),
         lambda token, user: type(user).objects.filter(pk=user.pk).update(is_active=False),
         lambda token, user: ApiToken.objects.all().delete(),
     ],
-    ids=["expired", "revoked", "inactive account", "unknown"],
+    ids=["revoked", "inactive account", "unknown"],
 )
 def test_unusable_tokens_get_the_same_error(anonymous_client, plain_user, invalidate):
     token = create_api_token(plain_user)
@@ -61,7 +58,7 @@ def test_unusable_tokens_get_the_same_error(anonymous_client, plain_user, invali
     response = get_me(anonymous_client, token)
     assert response.status_code == 401
     assert 'error="invalid_token"' in response["WWW-Authenticate"]
-    assert "unknown, expired or revoked" in response.json()["detail"]
+    assert "unknown or revoked" in response.json()["detail"]
     assert token not in response.content.decode()
 
 

@@ -471,6 +471,8 @@ GLOBAL_WRITES = {
     "invitations_create": ("POST", "invitations/", {"email": "new@example.com"}),
     "invitations_revoke": ("DELETE", "invitations/1/", None),
     "teams_create": ("POST", "teams/", {"slug": "crew", "name": "Crew"}),
+    "teams_update": ("PATCH", "teams/team/", {"name": "Crew"}),
+    "teams_retire": ("DELETE", "teams/team/", None),
     "teams_add_member": ("POST", "teams/team/members/", {"user": "tom"}),
     "teams_remove_member": ("DELETE", "teams/team/members/tom/", None),
     "group_mappings_create": (
