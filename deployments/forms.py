@@ -4,7 +4,6 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from django import forms
-from django.contrib.postgres.forms import SimpleArrayField
 from django.db.models import QuerySet
 from django.utils.text import capfirst
 
@@ -13,6 +12,8 @@ from catalog.forms.moments import MomentField
 from catalog.models import Artifact, Environment, Project
 from catalog.models.project import RiskTier
 from catalog.templatetags.ui import duration
+from common.forms.lists import ListField
+from common.forms.numbers import NumberField, Percent
 from deployments.actions.accept_finding import MAX_REASON_LENGTH
 from deployments.clients.serving import ServingMode
 from deployments.delivery.references import SCHEMES
@@ -134,7 +135,7 @@ class DeploymentTargetForm(forms.Form):
         label="Executor",
         help_text="Only the fields of the selected executor are saved.",
     )
-    timeout_seconds = forms.IntegerField(
+    timeout_seconds = NumberField(
         required=False,
         min_value=1,
         label="Timeout (seconds)",
@@ -236,7 +237,7 @@ class WorkloadBindingForm(forms.Form):
         choices=ReferenceForm.choices,
         help_text="What the variable is set to. A registry URI looks like models:/churn/7.",
     )
-    replicas = forms.IntegerField(
+    replicas = NumberField(
         required=False,
         min_value=0,
         max_value=1000,
@@ -293,13 +294,12 @@ class WorkloadBindingForm(forms.Form):
         ],
         help_text="The mode cannot be changed after the service is created.",
     )
-    canary_percents = SimpleArrayField(
-        forms.IntegerField(min_value=1, max_value=99),
-        required=False,
+    canary_percents = ListField(
+        item=NumberField(min_value=1, max_value=99, percent=Percent.UNIT),
         label="Canary traffic percentages",
         help_text="For example: 10, 50. Leave empty to route all traffic to a new model at once.",
     )
-    canary_hold_seconds = forms.IntegerField(
+    canary_hold_seconds = NumberField(
         required=False,
         min_value=0,
         label="Canary step duration (seconds)",

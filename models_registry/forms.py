@@ -5,6 +5,7 @@ from typing import Any, Final
 from django import forms
 
 from catalog.secrets.fields import CredentialField
+from common.forms.numbers import NumberField
 from common.http.url_fields import URLFormField
 from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH
 from models_registry.models import Finding, RetrainingTrigger, TriggerKind
@@ -107,13 +108,13 @@ class TriggerForm(forms.Form):
         help_text="One name=value pair per line. Sent with the request ID and the model name.",
         widget=forms.Textarea(attrs={"rows": 3, **PLAIN_TEXT_ATTRS}),
     )
-    cooldown_hours = forms.IntegerField(
+    cooldown_hours = NumberField(
         min_value=0,
         initial=6,
         label="Cooldown (hours)",
         help_text="Minimum time between training runs of the same model.",
     )
-    timeout_hours = forms.IntegerField(
+    timeout_hours = NumberField(
         min_value=1,
         initial=24,
         label="Timeout (hours)",

@@ -11,6 +11,7 @@ from django.utils.safestring import SafeString
 from catalog.models import Project
 from catalog.secrets.fields import CredentialField
 from catalog.secrets.pasted import PastedSecret
+from common.forms.lists import TextListField
 from common.http.url_fields import URLFormField
 from models_registry.actions.create_registry import validate_url
 from models_registry.clients.base import RegistryError
@@ -42,6 +43,12 @@ class ModelList(forms.CheckboxSelectMultiple):
         return {"options": [(name, name in chosen) for name in names], "message": self.message}
 
 
+class _PatternsField(TextListField):
+    def split_words(self, words: list[str], *, is_only_group: bool) -> list[str]:
+        """A model's name can contain spaces, but hardly between wildcards or repositories."""
+        return words if all(set(word) & set("*/") for word in words) else [" ".join(words)]
+
+
 class ModelListField(forms.MultipleChoiceField):
     widget = ModelList
     is_needed = True
@@ -65,11 +72,8 @@ class RegistryForm(forms.Form):
     )
     credentials = CredentialField(label="Credentials", purpose="model-registry", required=False)
     models = ModelListField(required=False, label="Models")
-    name_pattern = forms.CharField(
-        max_length=500,
-        initial="*",
-        label="Model name patterns",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+    name_pattern = _PatternsField(
+        allows_spaces=True, required=True, max_length=500, initial="*", label="Model name patterns"
     )
     webhook_secret = CredentialField(
         label="Webhook secret",

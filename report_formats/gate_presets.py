@@ -2,14 +2,15 @@
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from decimal import Decimal
 from typing import Final, TypeAlias
 
 from common.canonical import Json
 
-PresetParameter: TypeAlias = int | str | tuple[str, ...]
-"""A preset parameter: a number, a string or a list of names (entered comma-separated)."""
+PresetParameter: TypeAlias = int | Decimal | str | Sequence[str]
+"""A number, a string or a list of names."""
 _PLACEHOLDER: Final = re.compile(r"\{([a-z_]+)\}")
 
 
@@ -32,22 +33,15 @@ class Preset:
     asks: Mapping[str, PresetParameter] = field(default_factory=dict)
     more: Mapping[str, Json] = field(default_factory=dict)
 
-    def build_gate(self, kind: str, user_input: Mapping[str, str]) -> dict[str, Json]:
-        """Build the gate definition for a policy from the user's input.
-
-        Raises:
-            ValueError: a numeric parameter is not an integer. The message is shown to the user.
-        """
-        values = {
-            name: _parse_parameter(name, user_input.get(name), default)
-            for name, default in self.asks.items()
-        }
+    def build_gate(self, kind: str, user_input: Mapping[str, PresetParameter]) -> dict[str, Json]:
+        """Build the gate definition for a policy. A parameter without a value gets its default."""
+        values = {name: user_input.get(name, default) for name, default in self.asks.items()}
         gate: dict[str, Json] = {"name": self.name, "title": self.format_title(values)}
         if "licenses" not in self.more:
             gate["evidence"] = kind
         if self.expression:
             gate["expression"] = _PLACEHOLDER.sub(
-                lambda match: json.dumps(values[match[1]]), self.expression
+                lambda match: _format_literal(values[match[1]]), self.expression
             )
         return {
             **gate,
@@ -62,26 +56,12 @@ class Preset:
         ]
 
 
-def _parse_parameter(
-    name: str, user_input: str | None, default: PresetParameter
-) -> PresetParameter:
-    user_input = (user_input or "").strip()
-    if not user_input:
-        return default
-    if isinstance(default, tuple):
-        return tuple(filter(None, (item.strip() for item in user_input.split(","))))
-    if isinstance(default, str):
-        return user_input
-    try:
-        return int(user_input)
-    except ValueError:
-        raise ValueError(
-            f"{user_input[:40]} is not a valid value for {name}. Enter a whole number."
-        ) from None
+def _format_literal(value: PresetParameter) -> str:
+    return f"{value:f}" if isinstance(value, Decimal) else json.dumps(value)
 
 
 def _format_parameter(value: PresetParameter) -> str:
-    return ", ".join(value) if isinstance(value, tuple) else str(value)
+    return str(value) if isinstance(value, int | Decimal | str) else ", ".join(value)
 
 
 def _fill_placeholders(value: Json, values: Mapping[str, PresetParameter]) -> Json:
@@ -92,5 +72,7 @@ def _fill_placeholders(value: Json, values: Mapping[str, PresetParameter]) -> Js
         return [_fill_placeholders(item, values) for item in value]
     if isinstance(value, str) and (match := _PLACEHOLDER.fullmatch(value)):
         parameter = values[match[1]]
-        return list(parameter) if isinstance(parameter, tuple) else parameter
+        if isinstance(parameter, Decimal):
+            return int(parameter) if parameter == int(parameter) else f"{parameter:f}"
+        return parameter if isinstance(parameter, int | str) else list(parameter)
     return value

@@ -10,6 +10,7 @@ from assurance.change_report.scope import ReportScope
 from audit.days import PeriodBoundField, PeriodFilterForm
 from catalog.access.audit_log_readers import AuditScope
 from catalog.models import Tier
+from common.forms.lists import ListField
 
 
 class ProjectCheckboxes(forms.CheckboxSelectMultiple):
@@ -24,14 +25,13 @@ class ProjectCheckboxes(forms.CheckboxSelectMultiple):
         )
 
 
-class ProjectsField(forms.CharField):
+class ProjectsField(ListField):
     """Slugs, in repeated parameters or separated by commas."""
 
     widget = ProjectCheckboxes
 
     def clean(self, value: Any) -> tuple[str, ...]:
-        text = super().clean(",".join(value or ()))
-        return tuple(sorted({slug.strip() for slug in text.split(",")} - {""}))
+        return tuple(sorted(super().clean(",".join(value or ()))))
 
 
 class ChangeReportForm(PeriodFilterForm):

@@ -8,6 +8,7 @@ from assurance.destinations.actions.pause import MAX_REASON_LENGTH
 from audit.streaming.models import BodyLayout, DestinationKind, RecordFormat
 from audit.streaming.spec import MAX_NAME_LENGTH, MAX_URL_LENGTH
 from catalog.secrets.fields import SecretNameField
+from common.forms.numbers import NumberField
 
 _START_CHOICES: Final = (
     ("beginning", "The first entry of the log"),
@@ -42,7 +43,7 @@ class DestinationForm(forms.Form):
         f"{_SECRET_FILE_HELP} Its content is sent as the Authorization header.",
     )
     host = forms.CharField(label="Host", max_length=253)
-    port = forms.IntegerField(label="Port", min_value=1, max_value=65_535, initial=6514)
+    port = NumberField(label="Port", min_value=1, max_value=65_535, initial=6514)
     ca_file = _SecretFileField(
         "CA certificates", f"{_SECRET_FILE_HELP} Defaults to the system's certificates."
     )
@@ -74,7 +75,7 @@ _FIELDS_BY_KIND: Final[dict[str, tuple[str, ...]]] = {
 
 
 class ReplayForm(forms.Form):
-    from_index = forms.IntegerField(label="From entry", min_value=0)
+    from_index = NumberField(label="From entry", min_value=0)
 
     def __init__(self, *args: Any, reached: int, **options: Any) -> None:
         super().__init__(*args, **options)

@@ -40,6 +40,7 @@ from audit.streaming.lag import StreamingLag, get_streaming_lags
 from audit.streaming.models import CONFIGURABLE_FIELDS, Destination, DestinationKind
 from audit.streaming.spec import DestinationSpec
 from catalog.access.audit_log_readers import get_audit_scope
+from common.forms.outdated import OPENED_VALUES, reject_if_outdated
 
 F = TypeVar("F", bound=Form)
 
@@ -127,14 +128,12 @@ def destination_edit(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/destinations/<pk>/change/``: edit the configuration."""
     _require_editor(request)
     dest = _get_destination(request, pk)
-    if request.method != "POST":
-        initial = {name: getattr(dest, name) for name in CONFIGURABLE_FIELDS}
-        return _render_form(
-            request, DestinationForm(dest.kind, initial=initial, is_new=False), dest.kind, dest
-        )
-    form = DestinationForm(dest.kind, request.POST, is_new=False)
+    data = request.POST if request.method == "POST" else None
+    initial = {name: getattr(dest, name) for name in CONFIGURABLE_FIELDS}
+    form = reject_if_outdated(DestinationForm(dest.kind, data, initial=initial, is_new=False))
     if not form.is_valid():
         return _render_form(request, form, dest.kind, dest)
+    del form.cleaned_data[OPENED_VALUES]
     try:
         changed = update_destination(pk, form.cleaned_data, by=request.user)
     except StreamingError as error:

@@ -16,8 +16,10 @@ from assurance.packs.scope import (
 from audit.days import DayField, end_of_day, start_of_day
 from catalog.access.audit_log_readers import AuditScope
 from catalog.models import Tier
+from common.forms.lists import ListField
+from common.forms.numbers import NumberField
 
-_NUMBERS: Final = re.compile(r"\s*(?:CR-)?([0-9]{1,18})\s*", re.IGNORECASE)
+_NUMBERS: Final = re.compile(r"(?:CR-)?([0-9]{1,18})", re.IGNORECASE)
 _MAIN_FIELDS: Final = ("project", "tier", "since", "until")
 _MODES: Final = (
     (PackMode.PART, "Entries in scope, with proofs"),
@@ -41,19 +43,16 @@ def _get_control_choices() -> list[tuple[str, Any]]:
     return [("", "No specific control"), *groups]
 
 
-class _ChangeNumbersField(forms.CharField):
-    """A comma-separated list of change requests, such as ``CR-12, CR-14``."""
+class _ChangeNumbersField(ListField):
+    """A list of change requests, such as ``CR-12, CR-14``."""
 
     def clean(self, value: Any) -> Any:
-        text: str = super().clean(value)
-        if not text.strip():
-            return None
-        matches = [_NUMBERS.fullmatch(item) for item in text.strip(", ").split(",")]
+        matches = [_NUMBERS.fullmatch(item) for item in super().clean(value)]
         if not all(matches):
             raise forms.ValidationError(
                 "Separate change requests with commas, such as CR-12, CR-14."
             )
-        return tuple(int(item[1]) for item in matches if item)
+        return tuple(int(item[1]) for item in matches if item) or None
 
 
 class NewPackForm(forms.Form):
@@ -90,7 +89,7 @@ class NewPackForm(forms.Form):
         help_text="Includes every record that the control's checks evaluate.",
     )
     mode = forms.ChoiceField(label="Audit log content", choices=_MODES, initial=PackMode.PART)
-    samples = forms.IntegerField(
+    samples = NumberField(
         label="Sample size",
         min_value=0,
         max_value=MAX_SAMPLES,

@@ -9,6 +9,7 @@ from django.utils.functional import cached_property
 from catalog.permissions import Permission, has_permission
 from catalog.views.page import FormPage, PageAction
 from catalog.views.projects import BaseEnvironmentPage
+from common.forms.outdated import reject_if_outdated
 from deployments.admission.actions.review_break_glass import review_break_glass
 from deployments.admission.actions.set_enforcement import set_enforcement
 from deployments.admission.downloads import build_download, get_commands
@@ -36,7 +37,9 @@ class BaseEnforcementPage(BaseEnvironmentPage):
         }
 
     def get_mode_form(self, data: Any = None) -> ModeForm:
-        form = ModeForm(data, initial={"mode": get_enforcement(self.environment).mode})
+        form = reject_if_outdated(
+            ModeForm(data, initial={"mode": get_enforcement(self.environment).mode})
+        )
         return form.offer([mode for mode, obstacle in self.obstacles.items() if not obstacle])
 
     def get_context(self) -> dict[str, Any]:

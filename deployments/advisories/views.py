@@ -6,6 +6,7 @@ from django.forms import model_to_dict
 from django.urls import reverse
 
 from catalog.views.page import Page, PageAction
+from common.forms.outdated import reject_if_outdated
 from deployments.advisories.actions import configure_feeds, request_sync, require_feed_administrator
 from deployments.advisories.forms import FeedSettingsForm
 from deployments.advisories.models import FeedSettings
@@ -25,14 +26,16 @@ class FeedsPage(Page):
         return {
             "feed_settings": row,
             "missing": sum(feed.missing for feed in row.feeds),
-            "form": FeedSettingsForm(initial=model_to_dict(row)),
+            "form": _build_form(row),
         }
 
 
 class SaveFeeds(PageAction, FeedsPage):
     """``/advisory-feeds/save/``."""
 
-    form_class = FeedSettingsForm
+    def get_form(self, data: Any = None) -> FeedSettingsForm:
+        require_feed_administrator(self.caller)
+        return _build_form(FeedSettings.load(), data)
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         configure_feeds(**fields, by=self.caller)
@@ -45,3 +48,7 @@ class SyncFeeds(PageAction, FeedsPage):
     def perform_action(self, fields: dict[str, Any]) -> str:
         request_sync(accept_removals="accept_removals" in self.request.POST, by=self.caller)
         return "Requested a sync."
+
+
+def _build_form(row: FeedSettings, data: Any = None) -> FeedSettingsForm:
+    return reject_if_outdated(FeedSettingsForm(data, initial=model_to_dict(row)))

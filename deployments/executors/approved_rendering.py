@@ -10,7 +10,7 @@ from typing import Final, Literal
 from catalog.db.validation import FieldErrors
 from catalog.models import ArtifactVersion
 from deployments.delivery.rendered_models import RenderedModels
-from deployments.executors.fields import TargetField
+from deployments.executors.fields import NamesField
 from deployments.executors.registry import get_executor
 from deployments.executors.work import DeploymentBlocked, Work
 from deployments.models import StepType, Target
@@ -20,7 +20,7 @@ from releases.contents.values import get_digest_key, keyed_digest
 from releases.models import ChangeKind, ChangeRequest
 
 
-class PatternsField(TargetField):
+class PatternsField(NamesField):
     """Patterns separated by commas or spaces."""
 
     def patterns(self, target: Target) -> list[str]:

@@ -9,6 +9,7 @@ from rest_framework import serializers
 from catalog.api.strict import StrictCharField
 from catalog.db.validation import FieldErrors, collect_field_errors, collect_text_errors
 from catalog.secrets.fields import CredentialField
+from common.forms.lists import TextListField
 from common.http.url_fields import URLFormField
 from deployments.models import Target
 
@@ -97,6 +98,21 @@ class TargetField:
     @property
     def _has_column(self) -> bool:
         return any(self.name == column.name for column in Target._meta.concrete_fields)
+
+
+@dataclass(frozen=True, kw_only=True)
+class NamesField(TargetField):
+    """Comma-separated names."""
+
+    allows_spaces: bool = False
+
+    def on_form(self, help_text: str) -> forms.Field:
+        return TextListField(
+            allows_spaces=self.allows_spaces,
+            max_length=self.longest,
+            label=self.label,
+            help_text=help_text,
+        )
 
 
 class AddressField(TargetField):

@@ -10,6 +10,7 @@ from django import forms
 from catalog.forms.moments import MomentField
 from catalog.models import Environment, Tier
 from catalog.templatetags.status_styles import StatusStyle
+from common.forms.numbers import NumberField
 from deployments.status.health import Condition
 from deployments.trains.actions.create_train import NewRequest, StageSpec
 from deployments.trains.models import (
@@ -64,7 +65,7 @@ class NewTrainForm(WarningForm):
     name = forms.CharField(
         max_length=MAX_NAME_LENGTH, help_text="Visible in every project on the train."
     )
-    stage_size = forms.IntegerField(
+    stage_size = NumberField(
         label="Environments per stage",
         required=False,
         initial=1,
@@ -72,7 +73,7 @@ class NewTrainForm(WarningForm):
         max_value=MAX_MEMBERS,
         help_text="Environments in one stage deploy in parallel.",
     )
-    bake_minutes = forms.IntegerField(
+    bake_minutes = NumberField(
         label="Bake time in minutes",
         required=False,
         initial=0,
@@ -114,10 +115,10 @@ class NewTrainForm(WarningForm):
                 ],
                 initial=choices.preselected.pk if choices.preselected else None,
             ),
-            "stage": forms.IntegerField(
+            "stage": NumberField(
                 label=f"Stage of {name}", required=False, min_value=1, max_value=MAX_STAGES
             ),
-            "bake": forms.IntegerField(
+            "bake": NumberField(
                 label=f"Bake time after {name}",
                 required=False,
                 min_value=0,

@@ -11,6 +11,8 @@ from django.urls import reverse
 
 from catalog.secrets.fields import SecretNameField
 from catalog.views.page import FormPage
+from common.forms.lists import ListField
+from common.forms.outdated import reject_if_outdated
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.remove_cluster import remove_cluster
 from deployments.actions.update_cluster import update_cluster
@@ -35,16 +37,11 @@ class ClusterForm(forms.Form):
         "Gatehouse runs in.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
-    shared_namespaces = forms.CharField(
+    shared_namespaces = ListField(
         max_length=2000,
-        required=False,
         help_text="Namespaces that several projects may use, each with its own label selector. "
         "Separate them with commas.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
-
-    def clean_shared_namespaces(self) -> list[str]:
-        return str(self.cleaned_data["shared_namespaces"]).replace(",", " ").split()
 
 
 class NewClusterForm(ClusterForm):
@@ -92,9 +89,9 @@ class ClusterPage(FormPage):
         initial = {
             "server": cluster.server,
             "credentials": cluster.credentials,
-            "shared_namespaces": ", ".join(cluster.shared_namespaces),
+            "shared_namespaces": cluster.shared_namespaces,
         }
-        return ClusterForm(data, initial=initial)
+        return reject_if_outdated(ClusterForm(data, initial=initial))
 
     def get_context(self) -> dict[str, Any]:
         targets = self.cluster.targets.select_related("environment__project", "last_test")

@@ -10,6 +10,7 @@ from catalog.secrets.form_page import CredentialFormPage, offer_secrets
 from catalog.secrets.models import SecretSource
 from catalog.views.page import FormPage, PageAction
 from catalog.views.projects import BaseEnvironmentPage
+from common.forms.outdated import reject_if_outdated
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.remove_binding import remove_binding
 from deployments.actions.request_connection_test import request_connection_test
@@ -43,7 +44,7 @@ class DeploymentTargetFormPage(CredentialFormPage, BaseEnvironmentPage):
     form_class = DeploymentTargetForm
 
     def get_form(self, data: Any = None) -> DeploymentTargetForm:
-        form = DeploymentTargetForm(data, initial=self._get_initial_data())
+        form = reject_if_outdated(DeploymentTargetForm(data, initial=self._get_initial_data()))
         return offer_secrets(form, [self.project], SecretSource.WEBHOOKS)
 
     def _get_initial_data(self) -> dict[str, Any]:

@@ -5,6 +5,7 @@ from django import forms
 from catalog.api.strict import MAX_ID
 from catalog.models import Project
 from catalog.secrets.fields import SecretValueField
+from common.forms.numbers import NumberField
 
 
 class AppForm(forms.Form):
@@ -15,7 +16,7 @@ class AppForm(forms.Form):
         max_length=200,
         help_text="https://github.com, or the URL of your GitHub Enterprise Server.",
     )
-    app_id = forms.IntegerField(label="App ID", min_value=1, max_value=MAX_ID)
+    app_id = NumberField(label="App ID", min_value=1, max_value=MAX_ID)
     private_key = SecretValueField(required=False, help_text="The content of the .pem file.")
     webhook_secret = SecretValueField(rows=1, required=False)
 

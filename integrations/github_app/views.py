@@ -9,6 +9,7 @@ from catalog.access.account_authority import require_superuser
 from catalog.errors import NotFound
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
+from common.forms.outdated import reject_if_outdated
 from integrations.github_app.actions.assign import assign_repository, unassign_repository
 from integrations.github_app.actions.register import (
     DEFAULT_URL,
@@ -34,13 +35,12 @@ class AppPage(Page):
         require_superuser(self.caller, "manage the GitHub App")
         app = GitHubApp.objects.first()
         assignments = RepositoryAssignment.objects.select_related("project", "connection")
-        initial = {"url": app.url, "app_id": app.app_id} if app else {"url": DEFAULT_URL}
         return {
             "app": app,
             "assignments": paginate(assignments, self.request),
             "webhook_url": get_webhook_url(),
             "permissions": format_permissions(REQUIRED_PERMISSIONS),
-            "form": AppForm(initial=initial),
+            "form": _build_app_form(app),
             "assignment_form": AssignmentForm(),
         }
 
@@ -56,7 +56,8 @@ class AppAction(PageAction, AppPage):
 class SaveApp(AppAction):
     """``/github-app/save/``."""
 
-    form_class = AppForm
+    def get_form(self, data: Any = None) -> AppForm:
+        return _build_app_form(GitHubApp.objects.first(), data)
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         return f"Saved {register_app(**fields, by=self.caller)}."
@@ -97,3 +98,8 @@ class UnassignRepository(AppAction):
     def perform_action(self, fields: dict[str, Any]) -> str:
         unassign_repository(self.kwargs["pk"], by=self.caller)
         return "Unassigned the repository."
+
+
+def _build_app_form(app: GitHubApp | None, data: Any = None) -> AppForm:
+    initial = {"url": app.url, "app_id": app.app_id} if app else {"url": DEFAULT_URL}
+    return reject_if_outdated(AppForm(data, initial=initial))

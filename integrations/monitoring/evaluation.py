@@ -14,6 +14,7 @@ from releases.models import Evidence
 from report_formats.parsing.bounded_read import truncate_line
 
 MAX_LISTED_METRICS: Final = 5
+MAX_RECENT_REPORTS: Final = 10
 
 
 @dataclass(frozen=True)
@@ -107,6 +108,19 @@ def _evaluate_report(
         return RuleStatus.NO_VALUE, f"The latest {rule.report_label} contains no numbers."
     message = f"{rule.metric} is {shown}." if rule.metric else "The latest report arrived on time."
     return RuleStatus.PASSING, message
+
+
+def load_recent_numbers(project_id: int, artifact: str, kind: str, name: str) -> dict[str, float]:
+    """Return the newest value of each metric in the recent reports that a rule would read."""
+    reports = Evidence.objects.filter(
+        project=project_id, artifact_version__artifact__name=artifact, kind=kind
+    )
+    if name:
+        reports = reports.filter(name=name)
+    numbers: dict[str, float] = {}
+    for report in reports.order_by("-pk")[:MAX_RECENT_REPORTS]:
+        numbers = dict(_list_numbers(_get_metrics(report))) | numbers
+    return numbers
 
 
 def _get_metrics(report: Evidence) -> Any:

@@ -3,6 +3,7 @@
 from dataclasses import asdict
 from typing import Any
 
+from django.contrib import messages
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
@@ -10,6 +11,7 @@ from django.utils.functional import cached_property
 from catalog.permissions import Permission, require_permission
 from catalog.views.page import FormPage, PageAction
 from catalog.views.projects import BaseEnvironmentPage
+from common.forms.outdated import reject_if_outdated
 from integrations.monitoring.actions.rules import create_rule, remove_rule, update_rule
 from integrations.monitoring.forms import RuleForm
 from integrations.monitoring.models import PROBLEMS, MonitoringRule, RuleQuerySet
@@ -61,21 +63,30 @@ class NewRulePage(FormPage, BaseRulesPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         create_rule(self.environment, RuleSpec(**fields), by=self.caller)
-        return "Monitoring rule added."
+        return self.report_metric("Monitoring rule added.")
+
+    def report_metric(self, message: str) -> str:
+        """Add what the metric matches to the success message, or warn that it matches nothing."""
+        form = RuleForm(self.project, self.request.POST)
+        if form.metric_warning:
+            messages.warning(self.request, form.metric_warning)
+        return f"{message} {form.metric_note}".strip()
 
 
 class EditRulePage(NewRulePage):
     """``/projects/<slug>/environments/<name>/monitoring-rules/<id>/``."""
 
     def get_form(self, data: Any = None) -> RuleForm:
-        return RuleForm(self.project, data, asdict(RuleSpec.from_rule(self.rule)))
+        return reject_if_outdated(
+            RuleForm(self.project, data, asdict(RuleSpec.from_rule(self.rule)))
+        )
 
     def get_context(self) -> dict[str, Any]:
         return {**super().get_context(), "rule": self.rule}
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         update_rule(self.rule, RuleSpec(**fields), by=self.caller)
-        return "Monitoring rule saved."
+        return self.report_metric("Monitoring rule saved.")
 
 
 class RemoveRuleAction(PageAction, RulesPage):

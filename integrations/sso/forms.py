@@ -4,6 +4,7 @@ from typing import Any, Final
 
 from django import forms
 
+from common.forms.lists import ListField
 from integrations.sso.models import IdentityProvider, ProviderKind
 from integrations.sso.protocols.oidc import DEFAULT_SCOPES
 from integrations.sso.validation import EDITABLE_FIELDS
@@ -167,10 +168,7 @@ class PasswordPolicyForm(forms.Form):
     break_glass_only = forms.BooleanField(
         label="Allow passwords only for break-glass accounts", required=False
     )
-    break_glass_users = _optional(
-        "Break-glass accounts", "Usernames, separated by commas. Include at least one superuser."
+    break_glass_users = ListField(
+        label="Break-glass accounts",
+        help_text="Usernames, separated by commas. Include at least one superuser.",
     )
-
-    def clean_break_glass_users(self) -> list[str]:
-        """Split the usernames."""
-        return str(self.cleaned_data["break_glass_users"]).replace(",", " ").split()

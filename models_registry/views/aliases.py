@@ -7,6 +7,7 @@ from django.urls import reverse
 from catalog.permissions import Permission
 from catalog.views.page import FormPage
 from catalog.views.projects import BaseEnvironmentPage
+from common.forms.outdated import reject_if_outdated
 from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.forms import AliasForm
 from models_registry.sync.aliases import get_environment_alias
@@ -18,7 +19,9 @@ class ModelAliasPage(FormPage, BaseEnvironmentPage):
     template_name = "catalog/project_form.html"
 
     def get_form(self, data: Any = None) -> AliasForm:
-        return AliasForm(data, initial={"alias": get_environment_alias(self.environment)})
+        return reject_if_outdated(
+            AliasForm(data, initial={"alias": get_environment_alias(self.environment)})
+        )
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)

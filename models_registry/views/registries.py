@@ -15,6 +15,7 @@ from catalog.secrets.form_page import CredentialFormPage, offer_secrets
 from catalog.secrets.models import SecretSource
 from catalog.views.page import PageAction
 from catalog.views.projects import Breadcrumbs, ProjectPage
+from common.forms.outdated import reject_if_outdated
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
@@ -181,7 +182,7 @@ class EditRegistryPage(CredentialFormPage, RegistryPage):
             product=self.registry.product,
             initial={name: getattr(self.registry, name) for name in REGISTRY_SETTINGS},
         )
-        return offer_secrets(form, [self.project], SecretSource.MLFLOW)
+        return offer_secrets(reject_if_outdated(form), [self.project], SecretSource.MLFLOW)
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)

@@ -15,6 +15,7 @@ from catalog.secrets.form_page import CredentialFormPage, offer_secrets
 from catalog.secrets.models import SecretSource
 from catalog.views.page import Page, PageAction
 from catalog.views.projects import Breadcrumbs, ProjectPage
+from common.forms.outdated import reject_if_outdated
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import (
     TRIGGER_FIELDS,
@@ -164,7 +165,9 @@ class TriggerPage(CredentialFormPage, ProjectPage):
         return RetrainingTrigger.objects.filter(project=self.project, model=self.model).first()
 
     def get_form(self, data: Any = None) -> TriggerForm:
-        form = TriggerForm(data, initial=TriggerForm.get_initial_data(self.trigger))
+        form = reject_if_outdated(
+            TriggerForm(data, initial=TriggerForm.get_initial_data(self.trigger))
+        )
         return offer_secrets(form, [self.project], SecretSource.RETRAINING)
 
     def get_context(self) -> dict[str, Any]:

@@ -18,6 +18,7 @@ from catalog.models import Project, RiskTier
 from catalog.views.csv_download import reject_invalid_query, stream_csv
 from catalog.views.page import FormPage, Page
 from catalog.views.sorting import SortColumn, Sorting, build_list_url, rank_by
+from common.forms.outdated import reject_if_outdated
 from models_registry.inventory.actions.import_records import import_inventory_records
 from models_registry.inventory.actions.save_record import save_inventory_record
 from models_registry.inventory.models import InventoryModel, Lifecycle
@@ -212,7 +213,7 @@ class EditRecordPage(FormPage, RecordPage):
         }
         initial |= {"owner": row.owner_id, "validator": row.validator_id}
         initial["dependencies"] = "\n".join(other.name for other in row.dependencies.all())
-        return RecordForm(row.project, data, initial=initial)
+        return reject_if_outdated(RecordForm(row.project, data, initial=initial))
 
     def get_context(self) -> dict[str, Any]:
         row = self.record

@@ -8,6 +8,8 @@ from django import forms
 from catalog.artifacts.unmatched_authors import UnmatchedAuthor, find_unmatched_authors
 from catalog.models import IdentityKind, Invitation, RiskTier, User
 from catalog.permissions import GlobalPermission, has_global_permission
+from common.forms.lists import ListField
+from common.forms.numbers import NumberField
 from models_registry.display.metric_names import get_metric_direction
 from models_registry.models import RegisteredModel
 from portal.setup.assignments import OWNER, TRAINER
@@ -16,8 +18,13 @@ from portal.setup.model_references import build_references_field, find_reference
 from portal.setup.model_scores import load_current_scores
 from portal.setup.project_policies import Document, find_metric_gate, list_metric_gates
 from portal.setup.state import SetupState
-from releases.forms.policy_rules.base import DecimalTextField, NamesField
-from releases.forms.policy_rules.gates import DIRECTIONS, FLOOR_HELP, ToleranceField
+from releases.forms.policy_rules.fields import (
+    DecimalTextField,
+    RelativeToleranceField,
+    ToleranceField,
+    check_scale,
+)
+from releases.forms.policy_rules.gates import DIRECTIONS, FLOOR_HELP
 from releases.model_review.imported_metrics import list_metric_names
 from releases.models.model_subscription import DEFAULT_PAUSE_SECONDS, MAX_PAUSE_SECONDS
 from releases.policy.editors import can_edit_policy
@@ -59,7 +66,7 @@ class ModelSetupForm(forms.Form):
             "environments. Gates and approvals still apply. After you save, add the line shown "
             "here to your training script. Without it, two people review each version.",
         )
-        self.fields["pause_seconds"] = forms.IntegerField(
+        self.fields["pause_seconds"] = NumberField(
             label="Pause before a request, in seconds",
             required=False,
             min_value=1,
@@ -79,7 +86,7 @@ class ModelSetupForm(forms.Form):
             else:
                 # An absolute tolerance suits only the metric that it was chosen for.
                 self.initial["min_relative_change"] = current.get("min_relative_change", _TOLERANCE)
-            scores = load_current_scores(self.state, self.model)
+            scores = self._scores = load_current_scores(self.state, self.model)
             self.fields |= {
                 "metric": forms.ChoiceField(
                     choices=[(name, scores.describe(name)) for name in names],
@@ -97,16 +104,16 @@ class ModelSetupForm(forms.Form):
                     ),
                 ),
                 "threshold": DecimalTextField(label="Floor", required=True, help_text=FLOOR_HELP),
-                "min_relative_change": ToleranceField(
-                    label="Relative tolerance",
-                    help_text="How much worse than the deployed version it may be: 0.02 is 2%.",
+                "min_relative_change": RelativeToleranceField(
+                    help_text="How much worse than the deployed version it may be, such as 2% or 0.02.",
                 ),
                 "min_absolute_change": ToleranceField(
                     label="Absolute tolerance", help_text="The same limit, in the metric's unit."
                 ),
             }
         for gate in (gate for gate in document["gates"] if "fairness" in gate):
-            self.fields["attributes"] = NamesField(
+            self.fields["attributes"] = ListField(
+                allows_spaces=True,
                 label="Fairness attributes",
                 required=True,
                 initial=gate["fairness"].get("attributes"),
@@ -173,6 +180,9 @@ class ModelSetupForm(forms.Form):
                 self.add_error(
                     "greater_is_better", f"Choose whether a higher {fields['metric']} is better."
                 )
+        if "metric" in fields:
+            rows = self._scores.measures.get((fields["metric"], ""))
+            check_scale(self, "threshold", fields["metric"], (row.value for row in rows))
         fields["model"] = self.model
         fields["changes_policy"] = not self.subscription or bool(
             {*METRIC_FIELDS, "attributes"}.intersection(self.changed_data)

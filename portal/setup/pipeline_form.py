@@ -10,6 +10,7 @@ from catalog.forms.conditional_fields import show_field_when
 from catalog.models import ApiToken
 from catalog.models.artifact import ARTIFACT_NAME_VALIDATOR
 from catalog.permissions import Permission
+from common.forms.lists import ListField
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT, is_pipeline_target
 from integrations.ci_identity.pipelines.snippet import build_snippet
@@ -26,6 +27,7 @@ from portal.setup.oidc import (
     build_oidc_fields,
 )
 from portal.setup.state import SetupState
+from releases.forms.policy_rules.fields import PathsField
 
 MAX_IMAGES: Final = 50
 
@@ -57,12 +59,10 @@ class PipelineForm(forms.Form):
         "such as dist/app.tar.gz.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
-    source_paths = forms.CharField(
+    source_paths = PathsField(
         label="Folders in a monorepo",
-        required=False,
         help_text="Such as services/api, libs. Commits to other folders then add no authors. The pipeline "
         "file, Dockerfile, build.sh and deploy.sh always count. Leave empty for the whole repository.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     build_store = forms.CharField(
         label="Where builds are kept",
@@ -123,17 +123,15 @@ class PipelineForm(forms.Form):
         )
         if needs_workloads and not names:
             names = [f"{state.project.slug}-api"]
-        self.fields["image"] = forms.CharField(
+        self.fields["image"] = ListField(
             label="Image names",
-            initial=", ".join(names),
-            required=False,
+            initial=names,
             help_text="The images that the pipeline builds, comma-separated, without registry or tag. "
             + (
                 "Remove those that others build."
                 if state.imports
                 else "Optional for a single image."
             ),
-            widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
         )
         if needs_workloads:
             self.fields["workload"] = build_workload_field(state, *names, label="Workloads")
@@ -141,9 +139,7 @@ class PipelineForm(forms.Form):
 
     def clean_image(self) -> list[str]:
         """An empty field keeps the suggested images."""
-        names = list(
-            dict.fromkeys(_split(self.cleaned_data["image"] or self.fields["image"].initial))
-        )
+        names: list[str] = self.cleaned_data["image"] or self.fields["image"].initial
         if len(names) > MAX_IMAGES:
             raise forms.ValidationError(f"Enter at most {MAX_IMAGES} images.")
         for name in names:
@@ -151,7 +147,7 @@ class PipelineForm(forms.Form):
         return names
 
     def clean_workload(self) -> list[Workload]:
-        entries = _split(self.cleaned_data["workload"])
+        entries = ListField(item=forms.CharField()).clean(self.cleaned_data["workload"])
         if len(entries) != len(self.cleaned_data.get("image", entries)):
             raise forms.ValidationError("Enter one workload for each image, in the same order.")
         try:
@@ -160,9 +156,8 @@ class PipelineForm(forms.Form):
             raise forms.ValidationError(error.message) from error
 
     def clean_source_paths(self) -> list[str]:
-        paths = list(filter(str.strip, self.cleaned_data["source_paths"].split(",")))
         try:
-            return clean_paths("source_paths", paths)
+            return clean_paths("source_paths", self.cleaned_data["source_paths"])
         except InvalidInput as error:
             raise forms.ValidationError(error.message) from error
 
@@ -192,10 +187,6 @@ class PipelineForm(forms.Form):
             for name in (*names, f"{kind}_issuer"):
                 if not fields.get(name):
                     self.add_error(name, "Enter this value, or use a token instead.")
-
-
-def _split(text: str) -> list[str]:
-    return [entry for part in text.split(",") if (entry := part.strip())]
 
 
 def find_newest_token(state: SetupState) -> ApiToken | None:

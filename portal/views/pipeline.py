@@ -13,6 +13,7 @@ from catalog.permissions import Permission
 from catalog.secrets.form_page import CredentialFormPage, offer_secrets
 from catalog.secrets.models import SecretSource
 from catalog.views.projects import ProjectPage
+from common.forms.outdated import reject_if_outdated
 from integrations.ci_identity.pipelines.plan import PipelinePlan
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
@@ -53,7 +54,9 @@ class PipelineTriggerPage(CredentialFormPage, ProjectPage):
     def get_form(self, data: Any = None) -> PipelineTriggerForm:
         self.require_permission(Permission.MANAGE_PROJECT)
         return offer_secrets(
-            PipelineTriggerForm(self.plan, data), [self.project], SecretSource.WEBHOOKS
+            reject_if_outdated(PipelineTriggerForm(self.plan, data)),
+            [self.project],
+            SecretSource.WEBHOOKS,
         )
 
     def get_context(self) -> dict[str, Any]:

@@ -4,7 +4,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.errors import NotFound
+from catalog.errors import Conflict, NotFound
 from catalog.models import Role, User
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
@@ -16,10 +16,14 @@ from releases.policy.editors import require_policy_editor
 
 @governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
-def publish_policy(version: PolicyVersion, *, by: User) -> PolicyVersion:
+def publish_policy(version: PolicyVersion, *, by: User, digest: str = "") -> PolicyVersion:
     """Publish the draft. Does nothing if the version is already published.
 
+    Args:
+        digest: that of the draft that the user saw.
+
     Raises:
+        Conflict: the draft was replaced since.
         NotPermitted: ``by`` may not edit this policy.
         InvalidPolicy: a role that it names was deleted after it was saved.
     """
@@ -32,6 +36,10 @@ def publish_policy(version: PolicyVersion, *, by: User) -> PolicyVersion:
     if locked is None:
         raise NotFound("The policy version does not exist.")
     require_policy_editor(by, locked.policy)
+    if digest and digest != locked.digest:
+        raise Conflict(
+            f"{locked.created_by.display_name} changed {locked} after you opened it. Review it again."
+        )
     if locked.state == PolicyVersion.State.PUBLISHED:
         return locked
     problems = validate(

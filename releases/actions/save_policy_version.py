@@ -1,10 +1,11 @@
 """Save a policy document as the draft of the next version."""
 
-from typing import Any
+from typing import Any, Final
 
 from django.db import transaction
 
 from audit.recording.record import record
+from catalog.errors import Conflict
 from catalog.models import Role, User
 from common.canonical import CanonicalizationError, canonical_digest
 from common.governance import Safeguard, governed
@@ -16,13 +17,21 @@ from releases.policy.document import validate
 from releases.policy.document.problems import PolicyProblem
 from releases.policy.editors import require_policy_editor
 
+NO_VERSION: Final = "none"
+
 
 @governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
-def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVersion:
+def save_policy_version(
+    policy: Policy, *, document: Any, by: User, based_on: str = ""
+) -> PolicyVersion:
     """Save the document. An unpublished draft is replaced; a published version never is.
 
+    Args:
+        based_on: the digest of the newest version that the user saw, or ``NO_VERSION``.
+
     Raises:
+        Conflict: another document was saved since.
         NotPermitted: ``by`` may not edit this policy.
         InvalidPolicy: the document is invalid or can never be satisfied; one message per problem.
     """
@@ -30,6 +39,11 @@ def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVer
     require_policy_editor(by, locked)
     digest = _validate_and_digest(document)
     newest = locked.versions.order_by("-number").first()
+    if based_on and newest and newest.digest not in {based_on, digest}:
+        raise Conflict(
+            f"Nothing was saved, because {newest.created_by.display_name} saved {newest} after you "
+            "opened the editor. Open the editor again, and repeat your change."
+        )
     if newest is not None and newest.state == PolicyVersion.State.DRAFT:
         version = newest
     else:

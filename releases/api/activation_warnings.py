@@ -7,7 +7,8 @@ from typing import Final
 from catalog.protection.errors import ApprovalRequired
 
 WARNINGS_HELP: Final = (
-    "Where the rules lack approvers, or one person's commit would block a change."
+    "Where the rules lack approvers, one person's commit would block a change, or a name "
+    "matches nothing."
 )
 
 

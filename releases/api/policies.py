@@ -22,6 +22,8 @@ from releases.actions.save_policy_version import save_policy_version
 from releases.api.activation_warnings import WARNINGS_HELP, add_warnings_to_proposal
 from releases.approvals.blocking_authors import get_policy_warnings
 from releases.models import Policy, PolicyActivation, PolicyVersion
+from releases.policy_names.checks import check_names
+from releases.policy_names.recent_builds import RecentBuilds
 
 
 class PolicySerializer(serializers.Serializer[Any]):
@@ -53,6 +55,13 @@ class PolicyVersionSerializer(PolicyVersionSummarySerializer):
     """A policy version with its document."""
 
     document = serializers.DictField()
+    warnings = serializers.SerializerMethodField(
+        help_text="Names and patterns that match nothing, in the projects that the user can view."
+    )
+
+    def get_warnings(self, version: PolicyVersion) -> list[str]:
+        builds = RecentBuilds.for_policy(version.policy, self.context["user"])
+        return check_names(version.document, builds).warnings
 
 
 class ActivationSerializer(serializers.Serializer[Any]):
@@ -178,7 +187,7 @@ class PolicyVersionsView(BaseApiView):
         version = save_policy_version(
             policy, document=_unwrap_document(request.data), by=self.caller
         )
-        return Response(PolicyVersionSerializer(version).data, status=201)
+        return Response(_serialize_version(version, self.caller), status=201)
 
 
 class PolicyVersionView(BaseApiView):
@@ -192,7 +201,7 @@ class PolicyVersionView(BaseApiView):
     )
     def get(self, request: Request, name: str, number: int) -> Response:
         """Includes the policy document."""
-        return Response(PolicyVersionSerializer(_get_version(name, number, self.caller)).data)
+        return Response(_serialize_version(_get_version(name, number, self.caller), self.caller))
 
 
 class PublishPolicyView(BaseApiView):
@@ -210,7 +219,7 @@ class PublishPolicyView(BaseApiView):
     def post(self, request: Request, name: str, number: int) -> Response:
         """Requires the same permission as saving. Makes the version immutable but does not activate it."""
         version = publish_policy(_get_version(name, number, self.caller), by=self.caller)
-        return Response(PolicyVersionSerializer(version).data)
+        return Response(_serialize_version(version, self.caller))
 
 
 class EnvironmentPolicyView(BaseApiView):
@@ -266,6 +275,10 @@ def find_version(policy: str, number: int, user: User) -> PolicyVersion:
         field, value = ("version", number) if versions.exists() else ("policy", policy)
         raise InvalidInput.for_field(field, f"The {field} {value!r:.80} does not exist.")
     return version
+
+
+def _serialize_version(version: PolicyVersion, user: User) -> Any:
+    return PolicyVersionSerializer(version, context={"user": user}).data
 
 
 def _get_policy(name: str, user: User) -> Policy:

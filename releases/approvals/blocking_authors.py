@@ -1,16 +1,18 @@
-"""Warn at activation if one person's commit would leave an approval rule without enough approvers."""
+"""Warn at activation about names that match nothing, and about rules without enough approvers."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from catalog.models import Environment, User
+from catalog.models import Environment, Project, User
 from common.text_lists import join_first
 from releases.approvals.eligibility import EligibleApprovers, find_rule_members
 from releases.models import BaselinePolicy, ChangeKind, PolicyVersion
 from releases.policy.baselines.effective import get_effective_policies, get_effective_policy
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.rule_groups import group_rules_by_condition
+from releases.policy_names.checks import check_names
+from releases.policy_names.recent_builds import RecentBuilds
 
 MAX_ENVIRONMENTS: Final = 200
 MAX_WARNINGS: Final = 10
@@ -21,7 +23,8 @@ def get_policy_warnings(environment: Environment, version: PolicyVersion) -> lis
     effective = replace(
         get_effective_policy(environment), own=Policy.from_document(version.document)
     )
-    return describe_blocking_authors(effective.policy, environment)
+    names = check_names(version.document, RecentBuilds.for_project(environment.project_id))
+    return [*describe_blocking_authors(effective.policy, environment), *names.warnings]
 
 
 def get_baseline_warnings(baseline: BaselinePolicy, user: User) -> list[str]:
@@ -35,8 +38,9 @@ def get_baseline_warnings(baseline: BaselinePolicy, user: User) -> list[str]:
         if effective.own:
             warnings += describe_blocking_authors(effective.policy, environment)
     if more := len(warnings[MAX_WARNINGS:]):
-        return [*warnings[:MAX_WARNINGS], f"Other environments with such a problem: {more}."]
-    return warnings
+        warnings[MAX_WARNINGS:] = [f"Other environments with such a problem: {more}."]
+    builds = RecentBuilds(Project.objects.filter(pk__in={row.project_id for row in environments}))
+    return warnings + check_names(baseline.policy_version.document, builds).warnings
 
 
 def describe_blocking_authors(policy: Policy | None, environment: Environment) -> list[str]:

@@ -2,7 +2,7 @@
 
 import io
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import count
 from pathlib import Path
 from typing import Any, Final
@@ -12,14 +12,11 @@ from django.db.models import QuerySet
 
 from catalog.errors import InvalidInput
 from catalog.models import Environment
-from releases.forms.policy_draft import format_gate_condition, get_rule_list
 from releases.forms.policy_time_limits import TimeLimitsForm
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy.document.descriptions import order_policy_fields
 from releases.policy_presets import get_policy_presets
-from report_formats.discovery import get_uploadable_kinds
 from report_formats.errors import EvidenceRejected
-from report_formats.gate_presets import Preset
 from report_formats.parsing.strict_json import read_json
 
 MAX_DOCUMENT_LENGTH: Final = 200_000
@@ -66,6 +63,8 @@ class PolicyDocumentForm(forms.Form):
             attrs={"rows": 24, "class": "gh-mono gh-editor", "spellcheck": "false", "wrap": "off"}
         ),
     )
+    based_on = forms.CharField(required=False, widget=forms.HiddenInput)
+    """The digest of the newest version when the editor was opened."""
 
     def clean(self) -> None:
         """Merge the changes from the time limits form into the document."""
@@ -87,34 +86,6 @@ class PolicyDocumentForm(forms.Form):
             raise forms.ValidationError(str(error).replace("The report", "The document")) from None
 
 
-def add_preset_gate(document: Any, preset_key: str, data: Mapping[str, str]) -> tuple[Any, str]:
-    """Add a gate from a preset and return the new document and the gate's title.
-
-    Args:
-        preset_key: ``<kind>:<preset name>``, as sent by the preset's button.
-        data: The submitted form values.
-
-    Raises:
-        InvalidInput: The preset does not exist or a number is invalid.
-    """
-    kind, _, name = preset_key.partition(":")
-    preset = next(
-        (candidate for candidate in get_kind_presets(kind) if candidate.name == name), None
-    )
-    if preset is None or not isinstance(document, dict):
-        raise InvalidInput(
-            "Cannot add the gate. Select an existing preset and make sure that the document is a JSON object."
-        )
-    values = {parameter: data.get(f"{preset_key}:{parameter}", "") for parameter in preset.asks}
-    try:
-        gate = preset.build_gate(kind, values)
-    except ValueError as error:
-        raise InvalidInput(str(error)) from None
-    gates = get_rule_list(document, "gates")
-    gate["name"] = make_unique_name(preset.name, gates)
-    return {**document, "gates": [*gates, gate]}, str(gate["title"])
-
-
 def get_common_gates() -> dict[str, dict[str, Any]]:
     """Return the gates of the policy presets, by name."""
     presets = get_policy_presets().values()
@@ -130,40 +101,6 @@ def make_unique_name(name: str, others: Sequence[Any]) -> str:
         if name not in taken
         else next(candidate for candidate in numbered if candidate not in taken)
     )
-
-
-def get_kind_presets(kind: str) -> Sequence[Preset]:
-    """Return the presets of an evidence kind, or none if the kind cannot be uploaded."""
-    return next((parser.presets for parser in get_uploadable_kinds() if parser.kind == kind), ())
-
-
-def get_preset_choices() -> list[dict[str, Any]]:
-    """Return each evidence kind that has presets, with every preset's fields and resulting rule."""
-    return [
-        {
-            "kind": kind.kind,
-            "title": kind.title,
-            "presets": [
-                {
-                    "key": f"{kind.kind}:{preset.name}",
-                    "title": preset.format_title(),
-                    "rule": format_gate_condition(preset.build_gate(kind.kind, {})),
-                    "fields": [
-                        {
-                            "name": f"{kind.kind}:{preset.name}:{parameter}",
-                            "label": parameter.replace("_", " "),
-                            "value": ", ".join(value) if isinstance(value, tuple) else value,
-                            "is_number": isinstance(value, int),
-                        }
-                        for parameter, value in preset.asks.items()
-                    ],
-                }
-                for preset in kind.presets
-            ],
-        }
-        for kind in get_uploadable_kinds()
-        if kind.presets
-    ]
 
 
 class _PolicyVersionField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time

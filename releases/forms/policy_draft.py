@@ -7,12 +7,14 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
+from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 from catalog.errors import InvalidInput
 from catalog.models import Environment
 from catalog.zones import format_local_time
 from releases.approvals.eligibility import EligibleApprovers, find_rule_members
+from releases.forms.policy_rules.fields import PathsField
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.descriptions import (
     describe_approvers,
@@ -187,7 +189,10 @@ def set_bot_paths(document: Any, login: str, paths: str) -> tuple[Any, str]:
         raise InvalidInput(
             "Enter the bot's username." if checks else "Add a code review gate first."
         )
-    names = [name.strip() for name in paths.split(",") if name.strip()]
+    try:
+        names = PathsField().clean(paths)
+    except ValidationError as error:
+        raise InvalidInput(error.messages[0]) from None
     for check in checks:
         bots = [row for row in get_rule_list(check, "bots") if isinstance(row, dict)]
         check["bots"] = [row for row in bots if str(row.get("login")).lower() != login.lower()]

@@ -6,6 +6,10 @@ from typing import Any, Final
 from django import forms
 
 from catalog.errors import InvalidInput
+from common.forms.lists import ListField
+from common.forms.numbers import NumberField
+
+MAX_HOURS: Final = 8760
 
 _PARENT_FIELDS: Final = {
     "verified_in": "requires",
@@ -15,8 +19,8 @@ _PARENT_FIELDS: Final = {
 """Form fields are named after document fields. These are nested under the given parent."""
 
 
-def _build_hours_field(label: str) -> forms.IntegerField:
-    return forms.IntegerField(label=label, required=False, min_value=0)
+def _build_hours_field(label: str, minimum: int = 1) -> NumberField:
+    return NumberField(label=label, required=False, min_value=minimum, max_value=MAX_HOURS)
 
 
 class TimeLimitsForm(forms.Form):
@@ -24,13 +28,12 @@ class TimeLimitsForm(forms.Form):
 
     prefix = "times"
 
-    verified_in = forms.CharField(
+    verified_in = ListField(
         label="Require prior verification in",
-        required=False,
         max_length=1000,
         help_text="Environment names, such as: testing, staging",
     )
-    soak_hours = _build_hours_field("Soak time (hours)")
+    soak_hours = _build_hours_field("Soak time (hours)", minimum=0)
     approval_ttl_hours = _build_hours_field("Approval expiry (hours)")
     request_ttl_hours = _build_hours_field("Unapproved request expiry (hours)")
     missed_start_hours = _build_hours_field("Grace period for a missed start (hours)")
@@ -43,16 +46,12 @@ class TimeLimitsForm(forms.Form):
     def __init__(self, data: Any = None, *, document: Any = None) -> None:
         """Take the initial values from the document, even if it is invalid."""
         initial = {name: _get_parent(document, name).get(name) for name in self.base_fields}
-        if isinstance(initial["verified_in"], list):
-            initial["verified_in"] = ", ".join(map(str, initial["verified_in"]))
         super().__init__(data, initial=initial)
         for field in self.fields.values():
             field.show_hidden_initial = True
 
     def clean_verified_in(self) -> list[str]:
-        """Split the environment names at commas, semicolons and whitespace."""
-        value: str = self.cleaned_data["verified_in"].lower()
-        return list(dict.fromkeys(value.replace(",", " ").replace(";", " ").split()))
+        return list(dict.fromkeys(name.lower() for name in self.cleaned_data["verified_in"]))
 
     def apply_to_document(self, document: dict[str, Any]) -> dict[str, Any]:
         """Return a copy of the document with only the changed fields updated.

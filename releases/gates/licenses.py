@@ -94,12 +94,12 @@ def _find_license_problems(
             continue
         packages = [str(name) for name in as_list(entry["packages"])]
         count = entry["components"]
-        remaining = [name for name in packages if _without_version(name) not in rule.excepted]
+        remaining = [name for name in packages if remove_version(name) not in rule.excepted]
         # Exemptions apply only if the report lists every package with this license.
         if status == LicenseVerdict.ALLOWED or (not remaining and count == len(packages)):
             continue
         problem = _describe_problem(expression, status)
-        violations = [f"{problem}: {_without_version(name)}" for name in remaining]
+        violations = [f"{problem}: {remove_version(name)}" for name in remaining]
         if count != len(packages):
             violations.append(UNLISTED_FINDINGS_MARKER)
         label = _describe_problem(format_expression(expression), status)
@@ -117,7 +117,7 @@ def _format_packages(packages: Sequence[str], count: object) -> str:
     return ", ".join(packages[:3]) + (f" and {more} more" if more > 0 else "")
 
 
-def _without_version(purl: str) -> str:
+def remove_version(purl: str) -> str:
     """Reduce `pkg:npm/%40acme/tool@1.2?x=y` to `pkg:npm/%40acme/tool`."""
     name = purl.partition("?")[0].partition("#")[0]
     before, at, _ = name.rpartition("@")

@@ -13,6 +13,7 @@ from catalog.errors import InvalidInput
 from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
 from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form
 from catalog.views.page import Page, PageAction
+from common.forms.outdated import OPENED_VALUES, reject_if_outdated
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
 from releases.approvals.blocking_authors import get_baseline_warnings
@@ -69,9 +70,8 @@ class EditBaseline(PageAction):
     def settings_form(self) -> BaselineForm:
         """The form, bound to the query string once it has been submitted."""
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
-        if "policy_version" in self.request.GET:
-            return BaselineForm(self.request.GET, user=self.caller)
-        return BaselineForm(user=self.caller, initial=self._get_initial())
+        data = self.request.GET if "policy_version" in self.request.GET else None
+        return reject_if_outdated(BaselineForm(data, user=self.caller, initial=self._get_initial()))
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Show the form, and the replay if the form is valid."""
@@ -103,6 +103,7 @@ class EditBaseline(PageAction):
         return {
             "crumbs": [("Baseline policies", self.get_success_url())],
             "form": self.settings_form,
+            "policy_name": self.request.GET.get("policy", ""),
         }
 
     def perform_action(self, fields: dict[str, Any]) -> str:
@@ -138,6 +139,7 @@ class EditBaseline(PageAction):
 
     def _get_action_arguments(self) -> dict[str, Any]:
         arguments = dict(self.settings_form.cleaned_data)
+        del arguments[OPENED_VALUES]
         arguments["projects"] = list(arguments["projects"])
         policy = arguments["policy_version"].policy_id
         current = BaselinePolicy.objects.active().filter(policy=policy).first()

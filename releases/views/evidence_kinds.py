@@ -10,6 +10,7 @@ from django.urls import reverse
 from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
 from catalog.views.action_errors import ACTION_ERRORS
 from catalog.views.page import FormPage, Page
+from common.forms.outdated import reject_if_outdated
 from releases.actions.save_evidence_kind import parse_kind_examples, save_evidence_kind
 from releases.evidence.custom_kinds import get_all_kinds
 from releases.forms.evidence_kinds import (
@@ -54,8 +55,10 @@ class EditEvidenceKind(FormPage):
         newest = self._get_latest_version()
         definition = newest.definition if newest else SAMPLE_DEFINITION
         example = newest.examples[0]["text"] if newest else format_json(SAMPLE_REPORT)
-        return EvidenceKindForm(
-            data, initial={"definition": format_json(definition), "example": example}
+        return reject_if_outdated(
+            EvidenceKindForm(
+                data, initial={"definition": format_json(definition), "example": example}
+            )
         )
 
     def _get_latest_version(self) -> CustomKind | None:

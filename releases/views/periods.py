@@ -11,6 +11,7 @@ from django.utils.functional import cached_property
 
 from catalog.errors import NotPermitted
 from catalog.views.page import FormPage, Page, PageAction
+from common.forms.outdated import reject_if_outdated
 from releases.actions.create_period import create_calendar_period
 from releases.actions.remove_period import remove_calendar_period
 from releases.actions.update_period import update_calendar_period
@@ -157,10 +158,11 @@ class EditCalendarPeriodPage(FormPage, CalendarPeriodPage):
 
     def get_form(self, data: Any = None) -> CalendarPeriodForm:
         access = get_calendar_access(self.caller)
-        return CalendarPeriodForm(
+        form = CalendarPeriodForm(
             data, kind=self.period.kind, projects=access.projects, everywhere=access.can_manage_all,
             initial=get_initial_period_values(self.period),
         )  # fmt: skip
+        return reject_if_outdated(form)
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""

@@ -11,7 +11,7 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.models import Environment
+from catalog.models import Environment, Project, User
 from catalog.permissions import (
     GlobalPermission,
     Permission,
@@ -48,6 +48,8 @@ from releases.policy.document.descriptions import (
 )
 from releases.policy.document.difference import diff_policies
 from releases.policy.editors import can_edit_policy, describe_editors
+from releases.policy_names.checks import check_names, select_with_mistakes
+from releases.policy_names.recent_builds import RecentBuilds
 from releases.policy_presets.updates import get_preset_update
 from releases.simulation.policy_replay import REPLAY_WINDOW, replay_policy
 from releases.views.activation_warnings import show_warnings
@@ -88,6 +90,7 @@ class PoliciesPage(Page):
                 for policy in policies.rows
                 if (document := vars(policy)["newest_document"]) and get_preset_update(document)
             ],
+            "with_mistakes": _filter_with_mistakes(policies.rows, self.caller),
             "rows": [
                 (policy, counts.get(policy.pk, 0), baselines.get(policy.pk))
                 for policy in policies.rows
@@ -114,6 +117,10 @@ class PolicyPage(Page):
     def version(self) -> PolicyVersion | None:
         """The version to show, or None if the policy has no versions."""
         return self.versions.order_by("-number").first()
+
+    @cached_property
+    def builds(self) -> RecentBuilds:
+        return RecentBuilds.for_policy(self.policy, self.caller)
 
     @property
     def versions(self) -> QuerySet[PolicyVersion]:
@@ -147,6 +154,7 @@ class PolicyPage(Page):
             "version": version,
             "is_draft": version is not None and not published,
             "reading": summarize_policy_version(version) if version else None,
+            "name_checks": check_names(version.document, self.builds) if version else None,
             "versions": paginate(
                 self.versions.defer("document"),
                 self.request,
@@ -183,7 +191,11 @@ class PolicyPage(Page):
             ],
             "has_more_replays": len(environments) > MAX_REPLAYS,
             "replay_days": REPLAY_WINDOW.days,
-            "rollout": [("environments", key) for key in replaced],
+            "is_rollout": bool(replaced),
+            "publish_fields": [
+                ("digest", draft.digest),
+                *(("environments", key) for key in replaced),
+            ],
         }
 
     def _format_preset_update(self) -> str:
@@ -223,12 +235,17 @@ class PolicyVersionPage(PolicyPage):
     def get_success_url(self) -> str:
         return reverse("releases:policy-version", args=[self.policy.name, self.version.number])
 
+    def publish(self) -> PolicyVersion:
+        """Publish the draft that the page showed."""
+        digest = self.request.POST.get("digest", "")
+        return publish_policy(self.version, digest=digest, by=self.caller)
+
 
 class PublishPolicy(PageAction, PolicyVersionPage):
     """``/policies/<name>/versions/<number>/publish/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        self.version = publish_policy(self.version, by=self.caller)
+        self.version = self.publish()
         return (
             f"{self.version} is published and can no longer be edited. Activate it in an "
             "environment to apply it."
@@ -352,6 +369,13 @@ def summarize_policy_version(version: PolicyVersion) -> dict[str, Any]:
         else [],
         "json": format_policy_json(version.document),
     }
+
+
+def _filter_with_mistakes(policies: Sequence[Policy], user: User) -> list[Policy]:
+    """Return the policies whose newest version has a name that can never match."""
+    documents = {policy: vars(policy)["newest_document"] for policy in policies}
+    builds = RecentBuilds(Project.objects.visible_to(user))
+    return select_with_mistakes({row: text for row, text in documents.items() if text}, builds)
 
 
 def _format_diff(old: PolicyVersion, document: Any, label: str) -> str:

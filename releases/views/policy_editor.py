@@ -12,24 +12,27 @@ from django.shortcuts import redirect, render
 from django.urls import reverse
 from django.utils import timezone
 
-from catalog.errors import InvalidInput
+from catalog.errors import Conflict, InvalidInput
 from catalog.models import Environment
+from catalog.views.action_errors import add_errors_to_form
 from catalog.views.page import FormPage
-from models_registry.models import ModelVersion
 from releases.actions.create_policy import create_policy
-from releases.actions.save_policy_version import find_policy_problems, save_policy_version
+from releases.actions.save_policy_version import (
+    NO_VERSION,
+    find_policy_problems,
+    save_policy_version,
+)
 from releases.calendar.environment_calendar import load_environment_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.evidence.custom_kinds import get_all_kinds
+from releases.forms.gate_presets import add_preset_gate, get_preset_choices
 from releases.forms.policies import (
     SAMPLE_POLICY_PATH,
     NewPolicyForm,
     PolicyDocumentForm,
     PreviewEnvironmentForm,
-    add_preset_gate,
     format_policy_json,
     get_common_gates,
-    get_preset_choices,
 )
 from releases.forms.policy_draft import (
     describe_draft_time_limits,
@@ -38,9 +41,9 @@ from releases.forms.policy_draft import (
     set_bot_paths,
     summarize_approval_rules,
 )
+from releases.forms.policy_rules.base import RuleForm
 from releases.forms.policy_rules.lookup import build_rule_form
 from releases.forms.policy_time_limits import TimeLimitsForm
-from releases.model_review.imported_metrics import list_metric_names
 from releases.models import Policy, PolicyVersion
 from releases.policy.document import Policy as Document
 from releases.policy.document.descriptions import (
@@ -50,6 +53,8 @@ from releases.policy.document.descriptions import (
 from releases.policy.document.problems import PolicyProblem
 from releases.policy.editors import require_policy_editor
 from releases.policy.unmatched_gates import describe_unmatched_gates
+from releases.policy_names.checks import check_names
+from releases.policy_names.result import NameChecks
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update
 from releases.views.policies import PolicyPage, get_visible_activations
@@ -94,7 +99,8 @@ class EditPolicyPage(FormPage, PolicyPage):
         else:
             update = "update" in self.request.GET and get_preset_update(self.version.document)
             document = format_policy_json(update or self.version.document)
-        return PolicyDocumentForm(data, initial={"document": document})
+        based_on = self.version.digest if self.version else NO_VERSION
+        return PolicyDocumentForm(data, initial={"document": document, "based_on": based_on})
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
@@ -138,10 +144,16 @@ class EditPolicyPage(FormPage, PolicyPage):
             return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
         return self._render_unsaved(document, message)
 
+    @property
+    def _based_on(self) -> str:
+        return self.request.POST.get("based_on", "")
+
     def _render_unsaved(self, document: Any, message: str) -> HttpResponse:
         if message:
             messages.success(self.request, f"{message} Not saved yet.")
-        form = PolicyDocumentForm(initial={"document": format_policy_json(document)})
+        form = PolicyDocumentForm(
+            initial={"document": format_policy_json(document), "based_on": self._based_on}
+        )
         return self.render_page(
             form=form, picked_from=self.request.POST.get("add", "").partition(":")[0]
         )
@@ -153,24 +165,30 @@ class EditPolicyPage(FormPage, PolicyPage):
         button = self.request.POST.get("then")
         if button == "cancel":
             return self._render_unsaved(document, "")
-        versions = ModelVersion.objects.visible_to(self.caller)
-        if self.policy.project_id:
-            versions = versions.filter(model__registry__project=self.policy.project_id)
-        form = build_rule_form(
-            document, key, self.request.POST if button else None, list_metric_names(versions)
-        )
-        if not form.is_valid():
-            context = {"form": form, "key": key, "document": json.dumps(document)}
-            return render(
-                self.request,
-                "releases/policies/rule_edit.html",
-                self.get_context() | context,
-                status=HTTPStatus.UNPROCESSABLE_ENTITY if button else HTTPStatus.OK,
-            )
+        form = build_rule_form(document, key, self.request.POST if button else None, self.builds)
+        is_valid = form.is_valid()
+        if button == "check":
+            context = {"checks": form.name_checks, "is_open": True, "hides_rule": True}
+            return render(self.request, "releases/policies/name_checks.html", context)
+        if not is_valid:
+            status = HTTPStatus.UNPROCESSABLE_ENTITY if button else HTTPStatus.OK
+            return self._render_rule(form, document, key, status)
         if button != "save":
             return self._render_unsaved(form.document, "Change applied.")
-        messages.success(self.request, self.perform_action({"document": form.document}))
+        try:
+            messages.success(self.request, self.perform_action({"document": form.document}))
+        except (Conflict, InvalidInput) as error:
+            return self._render_rule(form, document, key, add_errors_to_form(form, error))
         return redirect(self.get_success_url())
+
+    def _render_rule(self, form: RuleForm, document: Any, key: str, status: int) -> HttpResponse:
+        context = self.get_context() | {
+            "form": form,
+            "key": key,
+            "document": json.dumps(document),
+            "based_on": self._based_on,
+        }
+        return render(self.request, "releases/policies/rule_edit.html", context, status=status)
 
     def render_page(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
         """Show the document's requirements and possible approvers, or its validation errors."""
@@ -180,13 +198,17 @@ class EditPolicyPage(FormPage, PolicyPage):
         document = _parse_document(form)
         errors = _find_problems(form, document)
         policy = None if errors or not document else Document.from_document(document)
+        checks = check_names(document, self.builds) if policy else NameChecks()
+        new_mistakes = checks.find_new_mistakes(self.version.document if self.version else None)
+        mistakes = [PolicyProblem(row.term.path, row.problem) for row in new_mistakes]
         preview_form = self.get_preview_form()
         environment = preview_form.cleaned_data["environment"] if preview_form.is_valid() else None
         approval_rules, warnings = (
             summarize_approval_rules(policy, environment) if policy else ([], [])
         )
         draft = {
-            "problems": errors,
+            "problems": errors or mistakes,
+            "name_checks": NameChecks([row for row in checks.rows if row not in new_mistakes]),
             "asked": list_requirements(document, policy),
             "reads_code_reviews": policy is not None and policy.reads_code_reviews,
             "signers": approval_rules,
@@ -233,8 +255,20 @@ class EditPolicyPage(FormPage, PolicyPage):
         return form
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        self.saved = save_policy_version(self.policy, document=fields["document"], by=self.caller)
+        document = fields["document"]
+        self._reject_new_mistakes(document)
+        self.saved = save_policy_version(
+            self.policy, document=document, based_on=self._based_on, by=self.caller
+        )
         return f"{self.saved} saved as a draft. Review it, then publish it."
+
+    def _reject_new_mistakes(self, document: Any) -> None:
+        """The API accepts these, as it always has, and returns them as warnings."""
+        if find_policy_problems(document):
+            return
+        checks = check_names(document, self.builds)
+        if mistakes := checks.find_new_mistakes(self.version.document if self.version else None):
+            raise InvalidInput.for_field("document", " ".join(row.warning for row in mistakes))
 
     def get_success_url(self) -> str:
         return reverse("releases:policy", args=[self.policy.name])

@@ -14,7 +14,6 @@ from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
 from catalog.views.page import PageAction
 from releases.actions.activate_policy import activate_policy
-from releases.actions.publish_policy import publish_policy
 from releases.approvals.blocking_authors import get_policy_warnings
 from releases.views.activation_warnings import show_warnings
 from releases.views.policies import PolicyVersionPage
@@ -33,7 +32,7 @@ class ReplaceOlderVersions(PageAction, PolicyVersionPage):
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Activate in each environment separately, with one review for those that need it."""
         if "publish" in self.request.GET:
-            self.version = publish_policy(self.version, by=self.caller)
+            self.version = self.publish()
         activated, proposals = 0, []
         with review_together():
             for environment in fields["environments"]:

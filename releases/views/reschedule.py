@@ -5,6 +5,7 @@ from typing import Any
 from django import forms
 
 from catalog.zones import format_local_time
+from common.forms.outdated import reject_if_outdated
 from releases.actions.reschedule import reschedule
 from releases.calendar.start_times import NEXT_CHANGE_WINDOW, require_may_reschedule
 from releases.forms.reschedule import RescheduleForm
@@ -15,7 +16,9 @@ class Reschedule(ChangeRequestFormPage):
     """``/change-requests/CR-12/reschedule/``."""
 
     def get_form(self, data: Any = None) -> forms.Form:
-        return RescheduleForm(data, initial={"not_before": self.change_request.not_before})
+        return reject_if_outdated(
+            RescheduleForm(data, initial={"not_before": self.change_request.not_before})
+        )
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""

@@ -109,6 +109,12 @@
 
   function holdForm(event) {
     const form = event.target;
+    // The browser would send a half-typed date as an empty field.
+    const incomplete = [...form.elements].find((field) => field.validity?.badInput && field.offsetParent);
+    if (incomplete) {
+      event.preventDefault();
+      incomplete.reportValidity();
+    }
     if (event.defaultPrevented || form.method === "get") return;
     bringTokenUpToDate(form);
     if (form.hasAttribute("data-again")) return;

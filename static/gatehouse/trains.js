@@ -16,6 +16,8 @@
     stage: item.querySelector("[name^=stage_]"),
   }));
   const selected = () => rows.filter((row) => row.include.checked);
+  // Other text stays in its field, in a column of its own, for the server to check.
+  const stageOf = (row) => (/^\s*\d+\s*$/.test(row.stage.value) ? Number(row.stage.value) : 0);
   const plural = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
   const create = (tag, properties) => Object.assign(document.createElement(tag), properties);
   // Rows whose stage was assigned here, in selection order. A number that the user typed is never changed.
@@ -23,7 +25,7 @@
 
   function update() {
     const fixed = selected().filter((row) => !automatic.has(row));
-    const first = Math.max(0, ...fixed.map((row) => Number(row.stage.value))) + 1;
+    const first = Math.max(0, ...fixed.map((row) => stageOf(row))) + 1;
     const perStage = Math.max(1, Math.floor(Number(size.value)) || 1);
     [...automatic].forEach((row, index) => { row.stage.value = first + Math.floor(index / perStage); });
     const focused = document.activeElement;
@@ -32,11 +34,11 @@
       if (row.include.checked) row.card.append(row.readiness);
       else if (row.card.parentNode !== row.item) row.item.append(row.readiness, row.card);
     }
-    const numbers = [...new Set(selected().map((row) => Number(row.stage.value)))].sort((a, b) => a - b);
+    const numbers = [...new Set(selected().map((row) => stageOf(row)))].sort((a, b) => a - b);
     board.replaceChildren(...numbers.map((number) => {
       const column = create("li", { className: "gh-stage" });
-      const cards = selected().filter((row) => Number(row.stage.value) === number).map((row) => row.card);
-      column.append(create("h2", { textContent: `Stage ${number}` }), ...cards);
+      const cards = selected().filter((row) => stageOf(row) === number).map((row) => row.card);
+      column.append(create("h2", { textContent: number ? `Stage ${number}` : "No valid stage" }), ...cards);
       return column;
     }));
     focused.focus({ preventScroll: true });

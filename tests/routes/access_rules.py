@@ -565,6 +565,8 @@ people/-/privacy/retention/<slug:name>/
 people/-/roles/<slug:slug>/edit/
 people/-/teams/<slug:slug>/members/
 people/-/teams/<slug:slug>/members/<username:username>/remove/
+people/-/teams/<slug:slug>/rename/
+people/-/teams/<slug:slug>/retire/
 api/v1/identity-providers/<slug:slug>/group-mappings/
 api/v1/identity-providers/<slug:slug>/group-mappings/<int:pk>/
 api/v1/identity-providers/<slug:slug>/scim-tokens/

@@ -14,6 +14,7 @@ from django.utils.functional import cached_property
 
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
+from common.forms.outdated import reject_if_outdated
 from deployments.trains import forms as train_forms
 from deployments.trains.actions import control, members
 from deployments.trains.actions.templates import can_delete_template, delete_template, save_template
@@ -97,6 +98,10 @@ class TrainPage(BaseTrainPage):
 
     template_name = "trains/train.html"
 
+    def build_reschedule_form(self, data: Any = None) -> forms.Form:
+        initial = {"starts_at": self.train.starts_at}
+        return reject_if_outdated(train_forms.RescheduleForm(data, initial=initial))
+
     def get_context(self) -> dict[str, Any]:
         overview, train = self.load_overview(), self.train
         is_operator = not overview.hidden_count and can_operate(self.caller, overview.members)
@@ -126,7 +131,7 @@ class TrainPage(BaseTrainPage):
             "crumbs": [("Release trains", reverse("deployments:trains"))],
             "cancel_form": train_forms.CancelForm(auto_id="cancel_%s"),
             "rollback_form": train_forms.RollbackForm(auto_id="rollback_%s"),
-            "reschedule_form": train_forms.RescheduleForm(initial={"starts_at": train.starts_at}),
+            "reschedule_form": self.build_reschedule_form(),
             "template_form": train_forms.TemplateForm(initial={"name": train.name}),
         }
         # The graph has no CSRF token, so it is the same for as long as the train does not change.
@@ -218,8 +223,11 @@ class ResumeTrain(TrainAction):
 
 class RescheduleTrain(TrainAction):
     action = control.reschedule_train
-    form_class, form_name = train_forms.RescheduleForm, "reschedule_form"
+    form_name = "reschedule_form"
     message = "Train rescheduled."
+
+    def get_form(self, data: Any = None) -> forms.Form:
+        return self.build_reschedule_form(data)
 
 
 class CancelTrain(TrainAction):

@@ -18,6 +18,7 @@ from catalog.access.account_authority import require_superuser
 from catalog.errors import NotPermitted
 from catalog.models import User, UserKind
 from catalog.views.page import FormPage, Page, PageAction
+from common.forms.outdated import reject_if_outdated
 from integrations.sso import password_policy
 from integrations.sso.actions.create_provider import create_provider
 from integrations.sso.actions.link_identity import link_accounts, unlink_identity
@@ -59,9 +60,9 @@ class ProvidersPage(FormPage, SuperuserPage):
         usernames = password_policy.get_break_glass_users().values_list("username", flat=True)
         initial = {
             "break_glass_only": password_policy.is_break_glass_only(),
-            "break_glass_users": ", ".join(usernames),
+            "break_glass_users": list(usernames),
         }
-        return PasswordPolicyForm(data, initial=initial)
+        return reject_if_outdated(PasswordPolicyForm(data, initial=initial))
 
     def get_success_url(self) -> str:
         return reverse("sso:providers")
@@ -155,7 +156,7 @@ class EditProviderPage(FormPage, ProviderPage):
     template_name = "sso/provider_form.html"
 
     def get_form(self, data: Any = None) -> forms.Form:
-        return ProviderForm(self.provider.kind, data, self.provider)
+        return reject_if_outdated(ProviderForm(self.provider.kind, data, self.provider))
 
     def get_context(self) -> dict[str, Any]:
         return {

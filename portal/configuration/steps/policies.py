@@ -8,6 +8,7 @@ from catalog.models import Environment, User
 from portal.configuration.credentials import restore
 from portal.configuration.run import Change, Run
 from portal.configuration.schema import Entry
+from portal.configuration.source import Path
 from portal.configuration.state import ProjectState, describe_activation
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
@@ -17,6 +18,8 @@ from releases.approvals.blocking_authors import get_policy_warnings
 from releases.models import Policy, PolicyVersion
 from releases.policy.document import Policy as Document
 from releases.policy.unmatched_gates import describe_unmatched_gates
+from releases.policy_names.checks import check_names
+from releases.policy_names.recent_builds import RecentBuilds
 
 
 def apply_policy(run: Run, entry: Entry) -> None:
@@ -40,6 +43,8 @@ def apply_policy(run: Run, entry: Entry) -> None:
                 )
         elif _validate_document(run, version) and policy:
             _add_version(run, entry, version, policy, stored)
+    if policy:
+        _warn_about_names(run, entry, policy, stored)
 
 
 def apply_activation(run: Run, state: ProjectState, environment: Environment, entry: Entry) -> None:
@@ -82,6 +87,26 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
         run.warn(entry.path, message)
 
 
+def _warn_about_names(
+    run: Run, entry: Entry, policy: Policy, stored: dict[int, PolicyVersion]
+) -> None:
+    """Check the file's newest version. The older ones cannot be corrected."""
+    versions = entry.get_children("versions")
+    newest = max(versions, key=lambda version: version["version"], default=None)
+    if newest is None or newest["version"] not in stored:
+        return
+    builds = RecentBuilds.for_policy(policy, run.user)
+    for check in check_names(stored[newest["version"]].document, builds).rows:
+        if check.problem:
+            run.warn(_locate(newest, check.term.path), check.warning)
+
+
+def _locate(version: Entry, json_path: str) -> Path:
+    """Return the place in the file of a path in the version's document."""
+    keys = re.findall(r"\[(\d+)\]|\.([^.\[]+)", json_path)
+    return (*version.path, "document", *(key or int(index) for index, key in keys))
+
+
 def _warn_unmatched_gates(
     run: Run, state: ProjectState, version: PolicyVersion, entry: Entry
 ) -> None:
@@ -100,8 +125,7 @@ def _get_next_number(stored: dict[int, PolicyVersion]) -> int:
 def _validate_document(run: Run, version: Entry) -> bool:
     errors = find_policy_problems(version["document"])
     for error in errors:
-        keys = re.findall(r"\[(\d+)\]|\.([^.\[]+)", error.path)
-        path = (*version.path, "document", *(key or int(index) for index, key in keys))
+        path = _locate(version, error.path)
         run.source.errors.append(run.source.build_message(path, error.sentence))
     return not errors
 

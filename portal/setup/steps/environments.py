@@ -10,6 +10,7 @@ from catalog.actions.update_environment import update_environment
 from catalog.forms.conditional_fields import show_field_when
 from catalog.models import Environment, Tier
 from catalog.permissions import is_administrator
+from common.forms.lists import ListField
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.request_connection_test import request_connection_test
 from deployments.actions.set_target import TargetSpec, set_target
@@ -41,11 +42,12 @@ _TIER_PATTERNS: Final = {
 class EnvironmentsForm(forms.Form):
     """Create several environments at once."""
 
-    names = forms.CharField(
+    names = ListField(
         label="Environments",
+        required=True,
+        error_messages={"required": "Enter at least one environment."},
         initial="staging, production",
         help_text="Comma-separated, in the order in which you deploy to them.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     reached = forms.ChoiceField(
         label="Deployed by",
@@ -109,12 +111,16 @@ class EnvironmentsForm(forms.Form):
                 "report_only"
             ].help_text = "Applies only to the environments that you add now."
         self.existing = [environment.name for environment in state.environments]
-        new = [
-            name for name in _split_names(self["names"].value() or "") if name not in self.existing
-        ]
+        new = [name for name in self._read_names() if name not in self.existing]
         for name in new[:MAX_ENVIRONMENTS]:
             self._add_tier_field(name)
         self.order_fields(["names", *(f"tier_{name}" for name in new)])
+
+    def _read_names(self) -> list[str]:
+        try:
+            return list(self.fields["names"].to_python(self["names"].value()) or ())
+        except forms.ValidationError:
+            return []
 
     def _add_connection_fields(self, state: SetupState) -> dict[str, str]:
         """Return the choices that connect a new destination."""
@@ -156,9 +162,7 @@ class EnvironmentsForm(forms.Form):
 
     def clean_names(self) -> list[str]:
         """Return the names, which must continue the existing promotion order."""
-        names = _split_names(self.cleaned_data["names"])
-        if not names:
-            raise forms.ValidationError("Enter at least one environment.")
+        names: list[str] = self.cleaned_data["names"]
         if len(names) > MAX_ENVIRONMENTS:
             raise forms.ValidationError(f"Enter at most {MAX_ENVIRONMENTS} environments at a time.")
         resulting = list(dict.fromkeys([*self.existing, *names]))
@@ -244,10 +248,6 @@ def guess_tier(name: str) -> Tier | None:
     return next(
         (tier for pattern, tier in _TIER_PATTERNS.items() if re.search(pattern, name)), None
     )
-
-
-def _split_names(names: str) -> list[str]:
-    return list(dict.fromkeys(name for part in names.split(",") if (name := part.strip())))
 
 
 def _has_working_target(environment: Environment) -> bool:

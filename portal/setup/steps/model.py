@@ -14,6 +14,7 @@ from catalog.actions.update_environment import update_environment
 from catalog.errors import InvalidState
 from catalog.models import ArtifactKind
 from catalog.protection.proposal_context import review_together
+from common.forms.outdated import reject_if_outdated
 from models_registry.inventory.actions.save_record import save_inventory_record
 from models_registry.models import RegisteredModel
 from portal.setup.assignments import OWNER, TRAINER, assign
@@ -94,7 +95,7 @@ class ModelStep(SetupStep):
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
         return (
-            ModelSetupForm(state, _select_model(state), data)
+            reject_if_outdated(ModelSetupForm(state, _select_model(state), data))
             if state.models and state.policies
             else None
         )

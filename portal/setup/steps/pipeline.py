@@ -20,6 +20,7 @@ from catalog.models.service_account import CI_JOB_SCOPES
 from catalog.permissions import Permission
 from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
+from common.forms.outdated import reject_if_outdated
 from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
@@ -75,7 +76,7 @@ class PipelineStep(SetupStep):
         return StepProgress(messages=messages, links=links, is_pending=True)
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form:
-        return PipelineForm(state, data)
+        return reject_if_outdated(PipelineForm(state, data))
 
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:
         """Create the service account if needed, and an OIDC trust or a token that is shown only once."""

@@ -6,6 +6,7 @@ from django import forms
 
 from catalog.secrets.form_page import offer_secrets
 from catalog.secrets.models import SecretSource
+from common.forms.outdated import reject_if_outdated
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
@@ -46,7 +47,7 @@ class RegistryStep(SetupStep):
             initial=vars(current) if current else None,
         )
         del form.fields["webhook_secret"], form.fields["is_active"]
-        return offer_secrets(form, [state.project], SecretSource.MLFLOW)
+        return offer_secrets(reject_if_outdated(form), [state.project], SecretSource.MLFLOW)
 
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str:
         if current := _find_mlflow(state):

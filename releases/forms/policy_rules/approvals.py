@@ -7,17 +7,23 @@ from django.utils.text import slugify
 
 from catalog.models import ArtifactKind, RiskTier, Role
 from catalog.permissions import Permission
+from common.forms.lists import ListField
+from common.forms.numbers import NumberField
 from releases.forms.policies import make_unique_name
 from releases.forms.policy_draft import APPROVAL_SCOPES, get_rule_list, get_rule_title
-from releases.forms.policy_rules.base import NamesField, Path, RuleForm, build_checkboxes
+from releases.forms.policy_rules.base import Path, RuleForm, build_checkboxes
+from releases.forms.policy_rules.fields import ArtifactsField, PathsField
 from releases.policy.document.conditions import CONFIGURATION_KIND
+from releases.policy_names.recent_builds import RecentBuilds
 
 MAX_REQUIRED_APPROVALS: Final = 20
 
 
 class ApprovalRuleForm(RuleForm):
-    def __init__(self, data: Any, document: dict[str, Any], path: Path) -> None:
-        super().__init__(data, document, path)
+    def __init__(
+        self, data: Any, document: dict[str, Any], path: Path, builds: RecentBuilds
+    ) -> None:
+        super().__init__(data, document, path, builds)
         self.scope = str(path[0])
         self.heading = "Approval rule"
         if self.scope != "approvals":
@@ -31,17 +37,15 @@ class ApprovalRuleForm(RuleForm):
         self.add(forms.CharField(label="Title", required="name" not in self.rule), "title")
         self.add(build_checkboxes("Roles that can approve", roles), "roles")
         self.add(
-            forms.IntegerField(
-                label="Approvals required", min_value=1, max_value=MAX_REQUIRED_APPROVALS
-            ),
+            NumberField(label="Approvals required", min_value=1, max_value=MAX_REQUIRED_APPROVALS),
             "required",
         )
         if self.scope != "rollback":
             self._add_condition()
         is_used = self.rule.keys() & {"teams", "users", "model_risk_tiers"}
         self.start_section("" if is_used else "Teams, users and risk tiers")
-        self.add(NamesField(label="Teams"), "teams")
-        self.add(NamesField(label="Usernames"), "users")
+        self.add(ListField(label="Teams"), "teams")
+        self.add(ListField(label="Usernames"), "users")
         self.add(
             build_checkboxes("Only for models in these risk tiers", RiskTier.choices),
             "model_risk_tiers",
@@ -51,11 +55,11 @@ class ApprovalRuleForm(RuleForm):
         kinds = [*ArtifactKind.choices, (CONFIGURATION_KIND, "Configuration")]
         hint = "One matching condition is enough. A rule without conditions always applies."
         self.add(build_checkboxes("When one of these changes", kinds, hint), "when", "kinds")
-        for name, example in (("artifacts", "api, credit-*"), ("paths", "migrations/**, *.sql")):
-            field = NamesField(
-                label=f"When these {name} change", help_text=f"For example: {example}"
-            )
-            self.add(field, "when", name)
+        hint = "For example: api, credit-*"
+        field = ArtifactsField(self.builds, label="When these artifacts change", help_text=hint)
+        self.add(field, "when", "artifacts")
+        hint = "For example: migrations/**, *.sql"
+        self.add(PathsField(label="When these paths change", help_text=hint), "when", "paths")
         if gates := _list_gates(self.document):
             self.add(
                 build_checkboxes("When one of these gates warns or is waived", gates),
@@ -73,8 +77,8 @@ class ApprovalRuleForm(RuleForm):
 class StandardChangesForm(RuleForm):
     heading = "Standard changes"
 
-    def __init__(self, data: Any, document: dict[str, Any]) -> None:
-        super().__init__(data, {"standard": {}, **document}, ("standard",))
+    def __init__(self, data: Any, document: dict[str, Any], builds: RecentBuilds) -> None:
+        super().__init__(data, {"standard": {}, **document}, ("standard",), builds)
         hint = (
             "A change that passed all of them needs no approval, unless a rule's condition matches."
         )

@@ -8,43 +8,12 @@ from typing import Any, TypeAlias
 from django import forms
 
 from releases.actions.save_policy_version import find_policy_problems
+from releases.policy.document.problems import PolicyProblem
+from releases.policy_names.checks import check_names
+from releases.policy_names.recent_builds import RecentBuilds
+from releases.policy_names.result import NameChecks
 
 Path: TypeAlias = tuple[str | int, ...]
-
-
-class NamesField(forms.CharField):
-    """A list of names, separated by commas."""
-
-    def __init__(self, **options: Any) -> None:
-        super().__init__(
-            **{"required": False, "help_text": "Separate them with commas.", **options}
-        )
-
-    def prepare_value(self, value: Any) -> Any:
-        return ", ".join(value) if isinstance(value, list) else value
-
-    def has_changed(self, initial: Any, data: Any) -> bool:
-        return super().has_changed(self.prepare_value(initial), data)
-
-    def clean(self, value: Any) -> list[str]:
-        return list(dict.fromkeys(filter(None, map(str.strip, super().clean(value).split(",")))))
-
-
-class DecimalTextField(forms.DecimalField):
-    """A number that the policy stores as text."""
-
-    def __init__(self, **options: Any) -> None:
-        widget = forms.NumberInput({"step": "any"})
-        super().__init__(
-            max_digits=30, decimal_places=15, widget=widget, **{"required": False, **options}
-        )
-
-    def has_changed(self, initial: Any, data: Any) -> bool:
-        return super().has_changed(self.to_python(initial), data)
-
-    def clean(self, value: Any) -> str | None:
-        number = super().clean(value)
-        return None if number is None else f"{number:f}"
 
 
 def build_checkboxes(
@@ -65,9 +34,13 @@ class RuleForm(forms.Form):
     prefix = "rule"
     heading = ""
 
-    def __init__(self, data: Any, document: dict[str, Any], path: Path) -> None:
+    def __init__(
+        self, data: Any, document: dict[str, Any], path: Path, builds: RecentBuilds
+    ) -> None:
         super().__init__(data)
-        self.document, self.path = copy.deepcopy(document), path
+        self.document, self.path, self.builds = copy.deepcopy(document), path, builds
+        self._original = document
+        self._checks = NameChecks()
         self.rule: dict[str, Any] = _read(self.document, path)
         self._paths: dict[str, Path] = {}
         self._sections: dict[str, list[str]] = {"": []}
@@ -95,6 +68,12 @@ class RuleForm(forms.Form):
             for title, names in self._sections.items()
         ]
 
+    @property
+    def name_checks(self) -> NameChecks:
+        """What the rule's names match: as entered, or as they were when the form opened."""
+        checks = self._checks if self.is_bound else check_names(self._original, self.builds)
+        return checks.under(_format_path(self.path))
+
     def apply_changes(self) -> None:
         for name in sorted(self._paths.keys() & self.changed_data):
             *parents, key = self._paths[name]
@@ -112,8 +91,13 @@ class RuleForm(forms.Form):
         if self.errors:
             return
         self.apply_changes()
+        problems = find_policy_problems(self.document)
+        if not problems:
+            self._checks = check_names(self.document, self.builds)
+            mistakes = self._checks.find_new_mistakes(self._original)
+            problems = [PolicyProblem(row.term.path, row.problem) for row in mistakes]
         names = {_format_path((*self.path, *path)): name for name, path in self._paths.items()}
-        for problem in find_policy_problems(self.document):
+        for problem in problems:
             name = names.get(problem.path) or names.get(problem.path.rpartition("[")[0])
             self.add_error(name, problem.sentence)
 

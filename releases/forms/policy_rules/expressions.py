@@ -1,16 +1,22 @@
 """Fields for an expression that only joins simple conditions with ``&&``."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from decimal import Decimal
 from typing import Any, Final
 
 from django import forms
 
-from releases.forms.policy_rules.base import DecimalTextField, build_checkboxes
+from common.forms.numbers import Percent
+from releases.forms.policy_rules.base import build_checkboxes
+from releases.forms.policy_rules.fields import DecimalTextField, is_in_percent
+from releases.gates import Gate
+from report_formats.discovery import get_uploadable_kinds
 
 _LIMIT: Final = re.compile(
     r"evidence\.([\w.]+) (==(?= 0$)|[<>]=?) (-?[0-9]{1,15}(?:\.[0-9]{1,15})?)"
 )
+_MEASURING_KINDS: Final = frozenset({"evidently", "fairness", "llm_eval"})
 _GUARD: Final = re.compile(r"has\([\w.]+\)")
 _OPERATORS: Final = {
     "==": "at most",
@@ -34,9 +40,9 @@ _REQUIREMENTS: Final = (
 )
 
 
-def build_expression_fields(expression: str) -> dict[str, forms.Field]:
+def build_expression_fields(gate: Gate) -> dict[str, forms.Field]:
     """Return no fields for any other expression."""
-    terms = expression.split(" && ")
+    terms = gate.expression.split(" && ")
     for choices in _REQUIREMENTS:
         if choices.keys() >= set(terms):
             field = build_checkboxes("Requirements", choices.items(), required=True)
@@ -45,14 +51,42 @@ def build_expression_fields(expression: str) -> dict[str, forms.Field]:
     if not all(_LIMIT.fullmatch(term) or _GUARD.fullmatch(term) for term in terms):
         return {}
     return {
-        f"limit_{index}": DecimalTextField(
+        f"limit_{index}": build_limit_field(
+            gate.evidence or "",
+            match[1],
             label=f"{re.sub('[._]', ' ', match[1]).capitalize()}: {_OPERATORS[match[2]]}",
             initial=match[3],
-            required=True,
         )
         for index, term in enumerate(terms)
         if (match := _LIMIT.fullmatch(term))
     }
+
+
+def build_limit_field(kind: str, fact: str, *, label: str, initial: object) -> DecimalTextField:
+    """Return the field for a limit, with the fact's unit and range.
+
+    Built-in facts are counts, durations and scores. Other facts may be fractions, and may be
+    negative if the current limit is.
+    """
+    is_built_in = any(
+        row.kind == kind and fact.split(".", maxsplit=1)[0] in row.facts
+        for row in get_uploadable_kinds()
+    )
+    is_measured = not is_built_in or kind in _MEASURING_KINDS
+    options: dict[str, Any] = {"label": label, "initial": initial, "required": True}
+    if is_in_percent(fact) or kind == "web_quality":
+        return DecimalTextField(percent=Percent.UNIT, min_value=0, max_value=100, **options)
+    if is_measured:
+        is_signed = Decimal(str(initial)) < 0
+        return DecimalTextField(min_value=None if is_signed else 0, **options)
+    return DecimalTextField(percent=Percent.INVALID, min_value=0, **options)
+
+
+def list_limited_facts(expression: str) -> Iterator[tuple[str, str]]:
+    """Yield the name of each limit's field, with its fact."""
+    for index, term in enumerate(expression.split(" && ")):
+        if match := _LIMIT.fullmatch(term):
+            yield f"limit_{index}", match[1]
 
 
 def update_expression(expression: str, changed: Mapping[str, Any]) -> str:

@@ -1,26 +1,40 @@
 """The form for a gate of any type."""
 
 from collections.abc import Sequence
-from decimal import Decimal
 from typing import Any, Final
 
 from django import forms
 
 from catalog.forms.suggestions import DatalistInput
 from catalog.models import ArtifactKind, RiskTier
+from common.forms.lists import ListField
+from common.forms.numbers import NumberField, Percent
 from releases.forms.policy_draft import get_rule_title
 from releases.forms.policy_rules.base import (
-    DecimalTextField,
-    NamesField,
     Path,
     RuleForm,
     build_checkboxes,
 )
-from releases.forms.policy_rules.expressions import build_expression_fields, update_expression
+from releases.forms.policy_rules.expressions import (
+    build_expression_fields,
+    list_limited_facts,
+    update_expression,
+)
+from releases.forms.policy_rules.fields import (
+    ArtifactsField,
+    DecimalTextField,
+    LicensesField,
+    RelativeToleranceField,
+    ToleranceField,
+    check_scale,
+)
+from releases.forms.policy_time_limits import MAX_HOURS
 from releases.gates import Gate
 from releases.gates.reproducibility import CHECK_TITLES
+from releases.model_review.imported_metrics import sort_metric_names
 from releases.policy.document import Policy
 from releases.policy.document.document import DEFAULT_MIN_GROUP_SIZE
+from releases.policy_names.recent_builds import RecentBuilds
 
 DIRECTIONS: Final = [("True", "Higher is better"), ("False", "Lower is better")]
 FLOOR_HELP: Final = "The worst acceptable value. If lower is better, this is the maximum."
@@ -30,9 +44,9 @@ _NAMES_IN_HELP: Final = 8
 
 class GateForm(RuleForm):
     def __init__(
-        self, data: Any, document: dict[str, Any], path: Path, metrics: Sequence[str]
+        self, data: Any, document: dict[str, Any], path: Path, builds: RecentBuilds
     ) -> None:
-        super().__init__(data, document, path)
+        super().__init__(data, document, path, builds)
         self.heading = get_rule_title(self.rule)
         gate = Policy.from_document(document).gates[int(path[1])]
         self.add(
@@ -43,11 +57,12 @@ class GateForm(RuleForm):
             ),
             "title",
         )
-        simple = build_expression_fields(gate.expression)
+        self._selector = gate.applies_to
+        simple = build_expression_fields(gate)
         for name, field in simple.items():
             self.add(field, name=name)
         if gate.compare:
-            self._add_comparison(() if gate.evidence else metrics)
+            self._add_comparison(() if gate.evidence else self._list_metrics())
         elif gate.fairness:
             self._add_fairness()
         elif gate.reproducibility:
@@ -67,6 +82,11 @@ class GateForm(RuleForm):
             forms.ChoiceField(label=label, choices=choices.items(), initial=next(iter(choices))),
             *path,
         )
+
+    def _list_metrics(self) -> list[str]:
+        """Return the recent metrics of the artifacts that the gate checks, with the usual scores first."""
+        rows = self.builds.iter_measurements(self._selector)
+        return sort_metric_names(row.metric for row in rows if not row.slice)
 
     def _add_comparison(self, names: Sequence[str]) -> None:
         rows = self.rule["compare"]["metrics"]
@@ -105,7 +125,7 @@ class GateForm(RuleForm):
         )
         widget = DatalistInput()
         widget.suggestions = [(name, name) for name in names]
-        hints = [f"Imported metrics include {', '.join(names[:_NAMES_IN_HELP])}."] if names else []
+        hints = [f"Recent metrics include {', '.join(names[:_NAMES_IN_HELP])}."] if names else []
         hints += ["Clear the name to remove this metric."] if "metric" in row else []
         name = forms.CharField(
             label="Metric", required=False, widget=widget, help_text=" ".join(hints)
@@ -121,10 +141,8 @@ class GateForm(RuleForm):
         self.add(ToleranceField(label="Tolerance", help_text=hint), *path, "min_absolute_change")
         if not index and not row.keys() & {"min_relative_change", "dataset", "slice"}:
             self.start_section("More options")
-        hint = "As a fraction of the deployed version's value: 0.02 is 2%."
-        self.add(
-            ToleranceField(label="Relative tolerance", help_text=hint), *path, "min_relative_change"
-        )
+        hint = "As a share of the deployed version's value, such as 2% or 0.02."
+        self.add(RelativeToleranceField(help_text=hint), *path, "min_relative_change")
         for key, hint in (
             ("dataset", "By default, every dataset must pass."),
             ("slice", "For example: region=*"),
@@ -136,7 +154,7 @@ class GateForm(RuleForm):
             "For example: sex, age. If empty, all attributes in the fairness report are compared."
         )
         fields = {
-            "attributes": NamesField(label="Attributes", help_text=hint),
+            "attributes": ListField(label="Attributes", help_text=hint, allows_spaces=True),
             "metric": forms.CharField(label="Metric", initial="selection_rate"),
             "min_ratio": DecimalTextField(
                 label="Minimum ratio between groups",
@@ -147,7 +165,9 @@ class GateForm(RuleForm):
             "max_difference": DecimalTextField(
                 label="Maximum difference between groups", min_value=0
             ),
-            "min_n": forms.IntegerField(label="Minimum group size", initial=DEFAULT_MIN_GROUP_SIZE),
+            "min_n": NumberField(
+                label="Minimum group size", min_value=1, initial=DEFAULT_MIN_GROUP_SIZE
+            ),
         }
         for name, field in fields.items():
             self.add(field, "fairness", name)
@@ -172,13 +192,11 @@ class GateForm(RuleForm):
         )
 
     def _add_licenses(self) -> None:
-        labels = {
-            "allow": "Allowed licenses",
-            "deny": "Denied licenses",
-            "except": "Exempt packages",
-        }
-        for name, label in labels.items():
-            self.add(NamesField(label=label), "licenses", name)
+        hint = "SPDX identifiers or names, such as AGPL-3.0, GPL-* or Apache License 2.0."
+        self.add(LicensesField(label="Allowed licenses"), "licenses", "allow")
+        self.add(LicensesField(label="Denied licenses", help_text=hint), "licenses", "deny")
+        hint = "Package URLs without a version, such as pkg:npm/left-pad."
+        self.add(ListField(label="Exempt packages", help_text=hint), "licenses", "except")
         self._add_choice(
             "Unknown licenses", "licenses", "unknown", block="Block the change", allow="Allow them"
         )
@@ -191,19 +209,36 @@ class GateForm(RuleForm):
             )
         if gate.evidence:
             self.add(
-                forms.IntegerField(label="Maximum age of a report (hours)", required=False),
+                NumberField(
+                    label="Maximum age of a report (hours)",
+                    required=False,
+                    min_value=1,
+                    max_value=MAX_HOURS,
+                ),
                 "max_age_hours",
             )
         self.add(forms.CharField(label="Advice when it fails", required=False), "satisfied_by")
         self.start_section("Artifacts to check")
         hint = "Select none to include all."
         self.add(build_checkboxes("Kinds", ArtifactKind.choices, hint), "applies_to", "kinds")
-        self.add(NamesField(label="Names"), "applies_to", "artifacts")
+        self.add(ArtifactsField(self.builds, label="Names"), "applies_to", "artifacts")
         self.add(
             build_checkboxes("Model risk tiers", RiskTier.choices, hint),
             "applies_to",
             "model_risk_tiers",
         )
+
+    def clean(self) -> None:
+        limits = dict(list_limited_facts(self.rule.get("expression", "")))
+        for index in range(len(self.rule.get("compare", {}).get("metrics", ()))):
+            prefix = f"compare_metrics_{index}"
+            limits[f"{prefix}_threshold"] = self.cleaned_data.get(f"{prefix}_metric", "")
+        for name, metric in limits.items():
+            if getattr(self.fields.get(name), "percent", None) is Percent.FRACTION:
+                rows = self.builds.iter_measurements(self._selector)
+                values = (row.value for row in rows if row.metric == metric)
+                check_scale(self, name, metric, values)
+        super().clean()
 
     def apply_changes(self) -> None:
         if original := self.rule.get("expression"):
@@ -224,18 +259,6 @@ class GateForm(RuleForm):
                     )
 
 
-class ToleranceField(DecimalTextField):
-    """Shows an allowed regression, which the policy stores as a negative improvement."""
-
-    def get_bound_field(self, form: forms.BaseForm, field_name: str) -> forms.BoundField:
-        field = super().get_bound_field(form, field_name)
-        vars(field)["initial"] = _negate(field.initial)
-        return field
-
-    def clean(self, value: Any) -> str | None:
-        return _negate(super().clean(value))
-
-
 class _ExpressionField(forms.CharField):
     widget = forms.Textarea({"rows": 3, "class": "gh-mono", "spellcheck": "false"})
 
@@ -244,7 +267,3 @@ class _ExpressionField(forms.CharField):
 
     def has_changed(self, initial: Any, data: Any) -> bool:
         return super().has_changed(self.to_python(initial), data)
-
-
-def _negate(number: str | int | None) -> str | None:
-    return None if number is None else f"{-Decimal(number):f}"

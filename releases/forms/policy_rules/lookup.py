@@ -1,7 +1,6 @@
 """Find the form for one of the editor's buttons."""
 
 import copy
-from collections.abc import Sequence
 from typing import Any
 
 from catalog.errors import InvalidInput
@@ -10,10 +9,11 @@ from releases.forms.policy_draft import APPROVAL_SCOPES, MISSING_RULE_MESSAGE
 from releases.forms.policy_rules.approvals import ApprovalRuleForm, StandardChangesForm
 from releases.forms.policy_rules.base import RuleForm
 from releases.forms.policy_rules.gates import GateForm
+from releases.policy_names.recent_builds import RecentBuilds
 
 
 def build_rule_form(
-    document: dict[str, Any], key: str, data: Any, metrics: Sequence[str]
+    document: dict[str, Any], key: str, data: Any, builds: RecentBuilds
 ) -> RuleForm:
     """Return the form for part of a valid document.
 
@@ -25,7 +25,7 @@ def build_rule_form(
         InvalidInput: the key names nothing.
     """
     if key == "standard":
-        return StandardChangesForm(data, document)
+        return StandardChangesForm(data, document, builds)
     document = copy.deepcopy(document)
     scope, _, position = key.partition(":")
     if scope not in {"gates", *APPROVAL_SCOPES}:
@@ -45,5 +45,5 @@ def build_rule_form(
     else:
         raise InvalidInput(MISSING_RULE_MESSAGE)
     if scope == "gates":
-        return GateForm(data, document, (*path, index), metrics)
-    return ApprovalRuleForm(data, document, (*path, index))
+        return GateForm(data, document, (*path, index), builds)
+    return ApprovalRuleForm(data, document, (*path, index), builds)

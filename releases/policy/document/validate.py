@@ -8,6 +8,7 @@ from common.canonical import CanonicalizationError, NotAnInteger, canonical_byte
 from releases.policy.document.conditions import RuleCondition, is_valid_path_pattern
 from releases.policy.document.document import ApprovalRule, Policy
 from releases.policy.document.gate_problems import find_gate_problems
+from releases.policy.document.path_syntax import describe_foreign_syntax
 from releases.policy.document.problems import PolicyProblem, suggest_similar_name
 from releases.policy.document.schema import find_schema_problems
 from releases.policy.quorum import QuorumRule, check_quorum_feasibility
@@ -131,11 +132,7 @@ def _check_condition(
             yield PolicyProblem(f"{path}.gates[{index}]", f"The policy has no gate named {name}.")
     for index, pattern in enumerate(condition.paths):
         if not is_valid_path_pattern(pattern):
-            yield PolicyProblem(
-                f"{path}.paths[{index}]",
-                f"{pattern} is not a valid path. Enter one path from the repository's root, with the "
-                "wildcards * and **, such as migrations/** or **/*.sql.",
-            )
+            yield PolicyProblem(f"{path}.paths[{index}]", describe_foreign_syntax(pattern))
 
 
 def _check_roles(

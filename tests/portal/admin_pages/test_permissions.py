@@ -70,6 +70,8 @@ def posts(project):
         ("new-team", [], {"slug": "a", "name": "A"}),
         ("add-team-member", ["platform"], {"user": "tom"}),
         ("remove-team-member", ["platform", "tom"], {}),
+        ("rename-team", ["platform"], {"name": "Core"}),
+        ("retire-team", ["platform"], {}),
         ("new-role", [], {"slug": "a", "title": "A", "permissions": ["view_project"]}),
         ("edit-role", ["on-call"], {"title": "B", "permissions": ["view_project"]}),
         ("give-role", ["payments"], {"user": "olga", "role": role.pk}),

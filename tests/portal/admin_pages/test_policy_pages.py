@@ -228,7 +228,7 @@ def test_invalid_preset_value_is_rejected(policy, browse):
     fields = {"document": json.dumps(policy_document()), "add": "coverage:coverage"}
     response = browse("admin").post(url, {**fields, "coverage:coverage:percent": "many"})
     assert response.status_code == 422
-    assert "many is not a valid value" in text_of(response)
+    assert "“many” is not a number" in text_of(response)
 
 
 def test_evidence_kind_can_be_tested_before_saving(payments, browse):

@@ -174,7 +174,7 @@ def test_condition_can_be_replaced_and_cleared(editor):
 @pytest.mark.parametrize(
     ("key", "changes", "message"),
     [
-        ("gates:0", {"compare_metrics_0_threshold": "NaN"}, "Floor : Enter a number"),
+        ("gates:0", {"compare_metrics_0_threshold": "NaN"}, "Floor : “NaN” is not a number"),
         ("gates:0", {"compare_metrics_0_metric": ""}, "Enter the name of the metric"),
         ("gates:0", {"compare_metrics_1_threshold": "1"}, "Enter the name of the metric"),
         ("gates:0", {"compare_metrics_1_metric": "f1"}, "Enter a floor or a tolerance for f1"),

@@ -158,7 +158,7 @@ def publish_and_activate(client, page):
     version = page.context["version"]
     client.post(
         f"/policies/{version.policy.name}/versions/{version.number}/replace/?publish",
-        dict(page.context["rollout"]),
+        dict(page.context["publish_fields"]),
     )
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from catalog.errors import InvalidInput
-from releases.forms.policies import add_preset_gate, get_preset_choices
+from releases.forms.gate_presets import add_preset_gate, get_preset_choices
 from releases.policy.document import validate
 from report_formats.discovery import get_uploadable_kinds
 
@@ -61,7 +61,7 @@ def test_unknown_preset_is_rejected(key):
 
 
 def test_numeric_parameter_rejects_expression():
-    with pytest.raises(InvalidInput, match="Enter a whole number"):
+    with pytest.raises(InvalidInput, match="is not a number"):
         add_preset_gate(EMPTY, "coverage:coverage", {"coverage:coverage:percent": "80 || true"})
 
 

@@ -24,6 +24,7 @@ pytestmark = pytest.mark.django_db
 
 API = "/api/v1/baseline-policies/"
 POLICY_API = "/api/v1/projects/orders/environments/production/policy/"
+UNMATCHED = "Database: migrations/** matches no file that recent builds changed."
 WARNING = "A commit by Otto would block a change to orders/production."
 
 
@@ -138,7 +139,7 @@ def test_strict_baseline_warns_in_the_api(team):
     assert created["only_matching_rules"] is False
     assert created["warnings"] == replay["warnings"] and WARNING in created["warnings"][0]
     limited = client.post(API, body | {"only_matching_rules": True}, format="json")
-    assert limited.status_code == 202 and "warnings" not in limited.json()
+    assert limited.status_code == 202 and limited.json()["warnings"] == [UNMATCHED]
 
 
 def test_baseline_warning_names_no_hidden_project(team):
@@ -172,4 +173,4 @@ def test_cross_review_with_enough_people_has_no_warning(team):
     response = create_api_client(team.ann).put(
         POLICY_API, {"policy": "lenient", "version": 1}, format="json"
     )
-    assert (response.status_code, response.json()["warnings"]) == (200, [])
+    assert (response.status_code, response.json()["warnings"]) == (200, [UNMATCHED])

@@ -1,0 +1,56 @@
+"""Check the licenses and the exempt packages of a license gate."""
+
+import re
+
+from packaging.licenses import InvalidLicenseExpression, canonicalize_license_expression
+
+from releases.gates.licenses import remove_version
+from releases.policy_names.result import NameCheck, build_mistake, suggest_spelling
+from releases.policy_names.terms import Term, TermKind
+from report_formats.facts.licenses import (
+    CUSTOM_LICENSE_PREFIX,
+    get_spdx_ids,
+    resolve_list_entry,
+    split_list_entry,
+)
+
+
+def check_license(term: Term) -> NameCheck:
+    matches: list[str] = []
+    for name in split_list_entry(term.value):
+        if name.startswith(CUSTOM_LICENSE_PREFIX):
+            matches.append(name)
+        elif ids := resolve_list_entry(name, is_denied=term.kind is TermKind.DENIED_LICENSE):
+            matches += ids
+        elif _is_spdx_id(name):
+            matches.append(name)
+        else:
+            return build_mistake(term, _describe_unknown_license(name))
+    return NameCheck(term, matches)
+
+
+def _is_spdx_id(name: str) -> bool:
+    """This list also has the IDs that the SBOM reader takes as plain names."""
+    try:
+        canonicalize_license_expression(name)
+    except InvalidLicenseExpression:
+        return False
+    return True
+
+
+def _describe_unknown_license(name: str) -> str:
+    family = f"{name.strip('^$.*-')}-*"
+    if resolve_list_entry(family, is_denied=False):
+        suggestion = f" Did you mean {family}?"
+    else:
+        suggestion = suggest_spelling(name, [*sorted(get_spdx_ids()), "AGPL", "GPL", "LGPL"])
+    custom = CUSTOM_LICENSE_PREFIX + re.sub(r"[^A-Za-z0-9.]+", "-", name).strip("-")
+    return f"{name} is not an SPDX license.{suggestion} For a custom license, enter {custom}."
+
+
+def check_package(term: Term) -> NameCheck:
+    """An SBOM without package URLs names its components, so a plain name can be right too."""
+    package = remove_version(term.value)
+    if package == term.value:
+        return NameCheck(term)
+    return build_mistake(term, f"An exemption covers all versions. Enter {package}.")
