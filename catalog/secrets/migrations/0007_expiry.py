@@ -4,7 +4,7 @@ from django.db import migrations, models
 
 class Migration(migrations.Migration):
     dependencies = [
-        ("catalog", "0053_expiry_and_retired_teams"),
+        ("catalog", "0054_expiry_and_retired_teams"),
         ("secrets", "0006_pasted_secrets"),
         migrations.swappable_dependency(settings.AUTH_USER_MODEL),
     ]
