@@ -1,7 +1,6 @@
 """What this app provides to lower layers. See ``common.hooks``."""
 
 from catalog.accounts.in_progress import UNFINISHED_WORK, UnfinishedWorkFinder
-from catalog.artifacts.folders import PATH_MATCHER, PathMatcher
 from catalog.protection.rules import RULE_SOURCE, RuleSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
 from models_registry.inventory.hooks import VALIDATOR_RULES, ValidatorRules
@@ -15,13 +14,6 @@ def _load_rule_source() -> RuleSource:
     from releases.protection import rules
 
     return rules
-
-
-@PATH_MATCHER.register
-def _load_path_matcher() -> PathMatcher:
-    from releases.policy.document.conditions import RuleCondition
-
-    return lambda patterns: RuleCondition(paths=tuple(patterns)).matches_path
 
 
 @DEPLOYED_VERSIONS.register

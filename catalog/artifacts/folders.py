@@ -5,21 +5,18 @@ The digest covers every file. Exclusions only limit what snapshots compare.
 
 import hashlib
 import re
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, TypeAlias
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
 import orjson
 
 from catalog.errors import Conflict, InvalidInput
 from catalog.models import ArtifactKind, ArtifactVersion, FileList
-from common.hooks import Hook
+from common.path_patterns import matches_any_path_pattern
+from common.path_syntax import describe_foreign_syntax
 
 MAX_EXCLUSIONS: Final = 50
 MAX_FILES: Final = 100_000
-
-PathMatcher: TypeAlias = Callable[[Sequence[str]], Callable[[str], bool]]
-PATH_MATCHER: Final = Hook[PathMatcher]("path matcher")
-"""Given patterns in the syntax of approval rules, returns a function that tests a path."""
 
 _FOLDER_KINDS: Final = (
     ArtifactKind.FILE,
@@ -28,22 +25,6 @@ _FOLDER_KINDS: Final = (
     ArtifactKind.DATASET,
 )
 _SHA256: Final = re.compile(r"[0-9a-f]{64}")
-_FOREIGN_SYNTAX: Final = {
-    r"\A\s|\s\Z|[\x00-\x1f]": "Remove the line breaks and the spaces around it.",
-    r"\A['\"`]|['\"`]\Z": "Remove the quotes.",
-    r"\A[!#]": "Negations and comments are not supported.",
-    r"\A\^|\$\Z|\(.*\|.*\)|\\[.dw]": (
-        "Regular expressions are not supported. Use * and **, as in *.log."
-    ),
-    r"\s@": "Remove the owner.",
-    r"[,;|{}]|\s[*/]|/\s": "Give each pattern separately. For a special character in a name, use ?.",
-    r"\\": "Separate folders with /.",
-    r"\A(~|[A-Za-z]:)/|(\A|/)\.\.(/|\Z)|\A(\./)?/*\Z|//|/\.(/|\Z)|\A\.\Z": (
-        "Name a path inside the registered folder, such as /log."
-    ),
-    r"[^/]\*\*|\*\*[^/]": "Put ** between slashes, as in cache/**/*.tmp.",
-}
-"""Syntax that would silently match nothing, and its fix."""
 
 
 def check_exclusions(kind: str, patterns: Sequence[str]) -> list[str]:
@@ -55,9 +36,8 @@ def check_exclusions(kind: str, patterns: Sequence[str]) -> list[str]:
     if patterns and kind not in _FOLDER_KINDS:
         raise InvalidInput.for_field("exclude", f"A version of the kind {kind} is not a folder.")
     for pattern in patterns:
-        for syntax, fix in _FOREIGN_SYNTAX.items():
-            if re.search(syntax, pattern):
-                raise InvalidInput.for_field("exclude", f"Invalid path pattern {pattern!r}. {fix}")
+        if problem := describe_foreign_syntax(pattern, root="the registered folder"):
+            raise InvalidInput.for_field("exclude", problem)
     return sorted(set(patterns))
 
 
@@ -87,8 +67,9 @@ def build_file_list(version: ArtifactVersion, files: Sequence[Any]) -> FileList:
         raise InvalidInput.for_field(
             "files", f"These files have the digest {digest}, not {version.digest}."
         )
-    is_excluded = PATH_MATCHER.load()(version.excluded_paths)
-    if not (compared := [file for file in files if not is_excluded(file["path"])]):
+    patterns = version.excluded_paths
+    compared = [file for file in files if not matches_any_path_pattern(file["path"], patterns)]
+    if not compared:
         raise InvalidInput.for_field(
             "exclude", "The patterns exclude every file, so snapshots could verify nothing."
         )

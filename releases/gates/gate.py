@@ -6,9 +6,9 @@ from datetime import datetime
 from enum import StrEnum
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
-from unicodedata import normalize
 
 from common.canonical import Json
+from common.path_patterns import matches_glob
 from releases.gates.checks import ComparisonCheck, FairnessCheck, LicenseCheck, ReproducibilityCheck
 from releases.gates.layout import GateLayout
 from releases.states import GateVerdict
@@ -135,12 +135,6 @@ class GateArtifactSelector:
             not self.artifacts
             or any(matches_glob(name, glob) for name in names for glob in self.artifacts)
         )
-
-
-def matches_glob(name: str, glob: str) -> bool:
-    """Brackets are a character class, or part of a name such as ``Credit [EU]``."""
-    name, glob = normalize("NFC", name), normalize("NFC", glob)
-    return fnmatchcase(name, glob) or fnmatchcase(name, glob.replace("[", "[[]"))
 
 
 @dataclass(frozen=True, slots=True)

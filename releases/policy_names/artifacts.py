@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from releases.gates.gate import matches_glob
+from common.path_patterns import matches_glob
 from releases.policy_names.recent_builds import RecentBuilds
 from releases.policy_names.result import NameCheck, build_mistake, suggest_spelling
 from releases.policy_names.terms import Term

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final, TypeVar
 
-from releases.policy.document.path_syntax import describe_foreign_syntax
+from common.path_syntax import describe_foreign_syntax
 from releases.policy_names.artifacts import check_artifact, check_environment
 from releases.policy_names.licenses import check_license, check_package
 from releases.policy_names.metrics import check_measured_name

@@ -4,9 +4,9 @@ import re
 from collections.abc import Iterator, Sequence
 from unicodedata import normalize
 
+from common.path_syntax import describe_foreign_syntax
 from releases.gates.gate import BotPath
 from releases.policy.document.conditions import RuleCondition
-from releases.policy.document.path_syntax import describe_foreign_syntax
 from releases.policy_names.recent_builds import RecentBuilds
 from releases.policy_names.result import NameCheck, build_mistake, suggest_spelling
 from releases.policy_names.terms import Term, TermKind

@@ -1,6 +1,7 @@
 """Registering the files and the exclusions of a folder."""
 
 import random
+import re
 
 import pytest
 
@@ -8,10 +9,11 @@ from audit.models import Event
 from catalog.artifacts.folders import check_exclusions, compute_folder_digest
 from catalog.errors import InvalidInput
 from catalog.models import ArtifactVersion, FileList
+from common.path_patterns import is_valid_path_pattern
 from integrations.cli.src.path_patterns import is_path_excluded
 from models_registry.sync.digests import compute_files_digest
 from releases.actions.create_release import create_release
-from releases.policy.document.conditions import RuleCondition, is_valid_path_pattern
+from releases.policy.document.conditions import RuleCondition
 from tests import factories
 from tests.support.api_clients import create_api_client
 
@@ -91,26 +93,20 @@ def test_list_may_exceed_the_usual_size_of_a_request(register):
 @pytest.mark.parametrize(
     ("pattern", "fix"),
     [
-        ("'*.log'", "quotes"),
-        ("^log/.*$", "Regular expressions"),
-        (r".*\.log", "Regular expressions"),
-        ("(log|tmp)", "Regular expressions"),
-        ("/log/ @acme/ops", "owner"),
-        ("log/ *.pyc", "separately"),
-        ("log; tmp", "separately"),
-        ("log,tmp", "separately"),
-        ("*.{log,tmp}", "separately"),
+        ("'*.log'", "Did you mean *.log?"),
+        ("^log/.*$", "Did you mean log/**?"),
+        ("/log/ @acme/ops", "Did you mean /log/?"),
+        ("log/ *.pyc", "Did you mean log/, *.pyc?"),
+        ("log,tmp", "Did you mean log, tmp?"),
         ("!keep.log", "Negations"),
-        (r"var\log", "Separate folders"),
-        ("../log", "inside"),
-        ("~/log", "inside"),
-        ("/", "inside"),
-        ("**.log", "between slashes"),
-        ("log\r", "line breaks"),
+        ("../log", "from the registered folder"),
+        ("~/log", "from the registered folder"),
+        ("/", "from the registered folder"),
+        ("log\r", "line break"),
     ],
 )
 def test_foreign_syntax_is_rejected_with_a_fix(pattern, fix):
-    with pytest.raises(InvalidInput, match=fix):
+    with pytest.raises(InvalidInput, match=re.escape(fix)):
         check_exclusions("file", [pattern])
 
 

@@ -9,8 +9,8 @@ from django import forms
 
 from common.forms.lists import ListField
 from common.forms.numbers import NumberField, Percent, format_number, has_percent_sign
-from releases.gates.gate import matches_glob
-from releases.policy.document.path_syntax import looks_like_path
+from common.path_patterns import matches_glob
+from common.path_syntax import looks_like_path
 from releases.policy_names.recent_builds import RecentBuilds
 from report_formats.facts.licenses import split_list_entry
 

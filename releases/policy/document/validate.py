@@ -5,10 +5,11 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
 from common.canonical import CanonicalizationError, NotAnInteger, canonical_bytes
-from releases.policy.document.conditions import RuleCondition, is_valid_path_pattern
+from common.path_patterns import is_valid_path_pattern
+from common.path_syntax import describe_foreign_syntax
+from releases.policy.document.conditions import RuleCondition
 from releases.policy.document.document import ApprovalRule, Policy
 from releases.policy.document.gate_problems import find_gate_problems
-from releases.policy.document.path_syntax import describe_foreign_syntax
 from releases.policy.document.problems import PolicyProblem, suggest_similar_name
 from releases.policy.document.schema import find_schema_problems
 from releases.policy.quorum import QuorumRule, check_quorum_feasibility

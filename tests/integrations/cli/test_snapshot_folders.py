@@ -136,7 +136,7 @@ def test_patterns_on_the_host_still_match_from_the_right(team, run, write, deplo
 
 
 def test_registration_explains_its_patterns(register, tmp_path):
-    assert "Regular expressions are not supported" in register("^log/.*$")[1]
+    assert "Did you mean log/**?" in register("^log/.*$")[1]
     assert not ArtifactVersion.objects.exists()
     status, output = register("log/", "Cache", options=["--output", "json"])
     assert (status, "'Cache' matches no registered file" in output) == (0, True)

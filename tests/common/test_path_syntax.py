@@ -2,7 +2,7 @@
 
 import pytest
 
-from releases.policy.document.path_syntax import describe_foreign_syntax
+from common.path_syntax import describe_foreign_syntax
 
 
 @pytest.mark.parametrize(
@@ -22,7 +22,7 @@ def test_own_syntax_is_accepted(pattern):
     [
         ("migrations/ *.sql", "Did you mean migrations/, *.sql?"),
         ("migrations/; *.sql", "Did you mean migrations/, *.sql?"),
-        ("/migrations/ @acme/dba", "Did you mean /migrations/? Enter its owners"),
+        ("/migrations/ @acme/dba", "Did you mean /migrations/? Owners are"),
         ("*.go dba@example.com # Go", "Did you mean *.go?"),
         ("'*.sql'", "Did you mean *.sql?"),
         ("^migrations/.*$", "Did you mean migrations/**?"),
@@ -32,10 +32,10 @@ def test_own_syntax_is_accepted(pattern):
         ("**.js", "Did you mean **/*.js?"),
         ("src/*.{js,ts}", "Did you mean src/*.js, src/*.ts?"),
         ("db\\migrations", "Did you mean db/migrations?"),
-        ("!docs/**", "Exclusions are not supported"),
+        ("!docs/**", "Negations are not supported"),
         ("[Database]", "CODEOWNERS section"),
         ("$CI_PROJECT_DIR/db", "Variables are not expanded"),
-        ("https://example.com/acme/tree/main/db", "not relative to the repository"),
+        ("https://example.com/acme/tree/main/db", "not a relative path"),
         ("../db", "Enter one path"),
         ("{a,b}" * 40, "not a valid path"),
     ],

@@ -4,12 +4,8 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from releases.policy.document.conditions import is_valid_path_pattern
+from common.path_patterns import is_valid_path_pattern
 
-_ADVICE: Final = (
-    "Enter one path from the repository's root, with the wildcards * and **, such as "
-    "migrations/** or **/*.sql."
-)
 _MAX_SUGGESTIONS: Final = 10
 _OWNERS: Final = re.compile(r"(?:\s+\S*@\S+)+(?:\s+#.*)?$")
 _ALTERNATIVES: Final = re.compile(r"\{([^{}]*)\}|[@+]?\((?:\?:)?([^()]*\|[^()]*)\)")
@@ -55,27 +51,29 @@ _EXTENSIONS: Final = frozenset(
     ]
 )
 _UNSUPPORTED: Final = (
-    (re.compile(r"^!|!\(|^:[!^]|^:\(exclude"), "Exclusions are not supported."),
+    (re.compile(r"^!|!\(|^:[!^]|^:\(exclude"), "Negations are not supported."),
+    (re.compile(r"[\x00-\x1f]"), "It contains a line break or another control character."),
     (re.compile(r"^#"), "It is a comment."),
     (re.compile(r"^\^?\[[^\]]{4,}\](?:\[\d+\])?(?:\s|$)"), "It is a CODEOWNERS section."),
-    (re.compile(r"^@[\w-]+$"), "It names a person. Enter approvers under Usernames or Teams."),
+    (re.compile(r"^@[\w-]+$"), "It names an owner."),
     (re.compile(r"\$\{|\$\(|\$[A-Z_]{2}|\{\{"), "Variables are not expanded."),
-    (re.compile(r"^\w+://|^~/|^[A-Za-z]:[/\\]"), "It is not relative to the repository."),
+    (re.compile(r"^\w+://|^~/|^[A-Za-z]:[/\\]"), "It is not a relative path."),
 )
 
 
-def describe_foreign_syntax(pattern: str) -> str:
+def describe_foreign_syntax(pattern: str, root: str = "the repository's root") -> str:
     """Return what is wrong with a pattern and how to write it, or nothing if its syntax is ours."""
     problem = f"{pattern} is not a valid path."
+    advice = f"Enter one path from {root}, with the wildcards * and **, such as db/** or **/*.sql."
     for syntax, reason in _UNSUPPORTED:
         if syntax.search(pattern):
-            return f"{problem} {reason} {_ADVICE}"
+            return f"{problem} {reason} {advice}"
     patterns = _translate(pattern)
     if patterns == [pattern] and is_valid_path_pattern(pattern):
         return ""
     if not patterns or not all(map(_is_plain, patterns)):
-        return f"{problem} {_ADVICE}"
-    owners = " Enter its owners under Usernames or Teams." if _OWNERS.search(pattern) else ""
+        return f"{problem} {advice}"
+    owners = " Owners are not part of a path." if _OWNERS.search(pattern) else ""
     return f"{problem} Did you mean {', '.join(patterns)}?{owners}"
 
 
