@@ -173,7 +173,7 @@ def test_unbuilt_pack_cannot_be_downloaded(world, client_for):
 @pytest.mark.parametrize(
     ("fields", "message"),
     [
-        ({"samples": "999"}, "less than or equal to 500"),
+        ({"samples": "999"}, "Enter 500 or less"),
         ({"samples": "5", "change_requests": "twelve"}, "Separate change requests with commas"),
         ({"samples": "5", "since": "2026-02-01", "until": "2026-01-01"}, "must be after its start"),
         ({"samples": "5", "until": "9999-12-31"}, "This date is out of range"),

@@ -153,6 +153,7 @@ IN_OTHER_MODULES = {
     "unmet_gate",
     "skipped_prerequisite",
     "rolled_back_elsewhere",
+    "wider_exclusions",
     *test_compatibility.CODES,
     *test_missing_comparison.CODES,
     *test_serious_risks.CODES,
