@@ -7,7 +7,7 @@ from typing import Final
 from common.path_patterns import is_valid_path_pattern
 
 _MAX_SUGGESTIONS: Final = 10
-_OWNERS: Final = re.compile(r"(?:\s+\S*@\S+)+(?:\s+#.*)?$")
+_OWNERS: Final = re.compile(r"(?:\s+[^\s@]*@\S+)+(?:\s+#.*)?$")
 _ALTERNATIVES: Final = re.compile(r"\{([^{}]*)\}|[@+]?\((?:\?:)?([^()]*\|[^()]*)\)")
 # Parentheses, a leading $ and a leading .* all occur in real paths and globs.
 _REGULAR_EXPRESSION: Final = re.compile(r"^\^|\$$|\\\.|\.\+|\.\*/|\w/\.\*$|\||\\[dw]")

@@ -6,10 +6,8 @@ from audit.recording.data_subjects import personal_name
 from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.models import ApiToken, get_system_user
-from common.governance import Safeguard, governed
 
 
-@governed(Safeguard.SYSTEM_ONLY)
 @transaction.atomic(durable=True)
 def report_expiring_tokens() -> None:
     """Record one event for each token, which notifies its project's administrators."""

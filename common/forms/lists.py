@@ -14,7 +14,7 @@ MAX_LENGTH: Final = 20_000
 _SYMBOLS: Final = str.maketrans(
     "\u3001\uff0c\u060c\uff1b\u2018\u2019\u201c\u201d\u201e\u00a0\u202f\u3000", ',,,;\'\'"""   '
 )
-_ARRAY: Final = re.compile(r"""\[(\s*["'].*["'][\s,]*|[^\[\]]*,[^\[\]]*)\]""", re.DOTALL)
+_ARRAY: Final = re.compile(r"""\[(\s*["'].*["'][\s,]*|[^\[\],]*,[^\[\]]*)\]""", re.DOTALL)
 # Quotes count only around a whole name. Braces keep their commas, as in *.{js,ts}.
 _TOKEN: Final = re.compile(
     r"""(?P<quoted>"[^"]*"|'[^']*'|`[^`]*`)(?![^\s,;])"""

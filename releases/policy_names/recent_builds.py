@@ -94,11 +94,11 @@ class RecentBuilds:
         measured = self._versions.filter(
             Q(pk__in=reports.values("artifact_version"))
             | Q(pk__in=imports.values("artifact_version"))
-        ).values("pk")
+        ).values_list("pk", flat=True)
         newest = measured.order_by("-pk")[:MAX_MEASURED_VERSIONS]
         one_each = measured.order_by("-artifact_id", "-pk").distinct("artifact_id")
         versions = ArtifactVersion.objects.filter(
-            Q(pk__in=newest) | Q(pk__in=one_each[:MAX_MEASURED_VERSIONS])
+            pk__in={*newest, *one_each[:MAX_MEASURED_VERSIONS]}
         )
         rows = list(versions.select_related("artifact").order_by("-pk"))
         return list(load_version_data(rows, at=None).values())

@@ -37,6 +37,7 @@ def test_own_syntax_is_accepted(pattern):
         ("$CI_PROJECT_DIR/db", "Variables are not expanded"),
         ("https://example.com/acme/tree/main/db", "not a relative path"),
         ("../db", "Enter one path"),
+        ("^a" + " @@@" * 48 + " b", "not a valid path"),
         ("{a,b}" * 40, "not a valid path"),
     ],
 )
