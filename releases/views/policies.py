@@ -1,23 +1,20 @@
-"""Pages that list, compare, publish and activate policies. Published versions are immutable."""
+"""Pages that show, compare, publish and activate policies. Published versions are immutable."""
 
 import difflib
-from collections.abc import Sequence
 from typing import Any
 
 from django import forms
-from django.db.models import Count, OuterRef, QuerySet, Subquery
+from django.db.models import QuerySet
 from django.http import Http404
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.models import Environment, Project, User
+from catalog.models import Environment
 from catalog.permissions import (
-    GlobalPermission,
     Permission,
     check_not_archived_or_retired,
     get_permitted_environment_ids,
-    has_global_permission,
     is_administrator,
     require_permission,
 )
@@ -48,7 +45,7 @@ from releases.policy.document.descriptions import (
 )
 from releases.policy.document.difference import diff_policies
 from releases.policy.editors import can_edit_policy, describe_editors
-from releases.policy_names.checks import check_names, select_with_mistakes
+from releases.policy_names.checks import check_names
 from releases.policy_names.recent_builds import RecentBuilds
 from releases.policy_presets.updates import get_preset_update
 from releases.simulation.policy_replay import REPLAY_WINDOW, replay_policy
@@ -62,46 +59,6 @@ VERSIONS_PAGE_SIZE = 20
 MAX_REPLAYS = 5
 REPLAYED_REQUESTS = 100
 """A draft's page replays this many requests in each environment. The replay page has the rest."""
-
-
-class PoliciesPage(Page):
-    """``/policies/``."""
-
-    template_name = "releases/policies/policies.html"
-
-    def get_context(self) -> dict[str, Any]:
-        """List the policies with their latest version and how many environments use them."""
-        newest = PolicyVersion.objects.filter(policy=OuterRef("pk")).order_by("-number")[:1]
-        policies = paginate(
-            Policy.objects.visible_to(self.caller).annotate(
-                newest=Subquery(newest.values("number")),
-                newest_state=Subquery(newest.values("state")),
-                newest_document=Subquery(newest.values("document")),
-            ),
-            self.request,
-            key="name",
-        )
-        counts = self._count_activations(policies.rows)
-        baselines = {row.policy_id: row for row in BaselineVisibility(self.caller).baselines()}
-        return {
-            "policies": policies,
-            "outdated": [
-                policy
-                for policy in policies.rows
-                if (document := vars(policy)["newest_document"]) and get_preset_update(document)
-            ],
-            "with_mistakes": _filter_with_mistakes(policies.rows, self.caller),
-            "rows": [
-                (policy, counts.get(policy.pk, 0), baselines.get(policy.pk))
-                for policy in policies.rows
-            ],
-            "may_edit": has_global_permission(self.caller, GlobalPermission.EDIT_POLICIES),
-        }
-
-    def _count_activations(self, policies: Sequence[Policy]) -> dict[int, int]:
-        activations = get_visible_activations(self).filter(policy_version__policy__in=policies)
-        counts = activations.order_by().values_list("policy_version__policy").annotate(Count("pk"))
-        return dict(counts)
 
 
 class PolicyPage(Page):
@@ -369,13 +326,6 @@ def summarize_policy_version(version: PolicyVersion) -> dict[str, Any]:
         else [],
         "json": format_policy_json(version.document),
     }
-
-
-def _filter_with_mistakes(policies: Sequence[Policy], user: User) -> list[Policy]:
-    """Return the policies whose newest version has a name that can never match."""
-    documents = {policy: vars(policy)["newest_document"] for policy in policies}
-    builds = RecentBuilds(Project.objects.visible_to(user))
-    return select_with_mistakes({row: text for row, text in documents.items() if text}, builds)
 
 
 def _format_diff(old: PolicyVersion, document: Any, label: str) -> str:

@@ -1,9 +1,8 @@
-"""Pages that create a policy and edit the draft of its next version."""
+"""The page that edits the draft of a policy's next version."""
 
 import json
 from http import HTTPStatus
 from typing import Any
-from urllib.parse import urlencode
 
 from django import forms
 from django.contrib import messages
@@ -16,7 +15,6 @@ from catalog.errors import Conflict, InvalidInput
 from catalog.models import Environment
 from catalog.views.action_errors import add_errors_to_form
 from catalog.views.page import FormPage
-from releases.actions.create_policy import create_policy
 from releases.actions.save_policy_version import (
     NO_VERSION,
     find_policy_problems,
@@ -28,7 +26,6 @@ from releases.evidence.custom_kinds import get_all_kinds
 from releases.forms.gate_presets import add_preset_gate, get_preset_choices
 from releases.forms.policies import (
     SAMPLE_POLICY_PATH,
-    NewPolicyForm,
     PolicyDocumentForm,
     PreviewEnvironmentForm,
     format_policy_json,
@@ -44,7 +41,7 @@ from releases.forms.policy_draft import (
 from releases.forms.policy_rules.base import RuleForm
 from releases.forms.policy_rules.lookup import build_rule_form
 from releases.forms.policy_time_limits import TimeLimitsForm
-from releases.models import Policy, PolicyVersion
+from releases.models import PolicyVersion
 from releases.policy.document import Policy as Document
 from releases.policy.document.descriptions import (
     describe_separation_of_duties,
@@ -58,29 +55,6 @@ from releases.policy_names.result import NameChecks
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update
 from releases.views.policies import PolicyPage, get_visible_activations
-
-
-class NewPolicyPage(FormPage):
-    """``/policies/-/new/``."""
-
-    template_name = "releases/policies/policy_new.html"
-    form_class = NewPolicyForm
-
-    def get_context(self) -> dict[str, Any]:
-        """Check the permission before showing the form."""
-        require_policy_editor(self.caller, Policy())
-        return {"crumbs": [("Policies", reverse("releases:policies"))]}
-
-    def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
-        self.begins_with = fields.pop("begins_with")
-        self.created = create_policy(**fields, by=self.caller)
-        return f"{self.created.title} created. Write its first version below."
-
-    def get_success_url(self) -> str:
-        """Redirect to the editor for the first version."""
-        page = reverse("releases:edit-policy", args=[self.created.name])
-        query = urlencode({"begins_with": self.begins_with})
-        return f"{page}?{query}" if self.begins_with else page
 
 
 class EditPolicyPage(FormPage, PolicyPage):
