@@ -88,3 +88,8 @@ def _localize_match(match: re.Match[str]) -> str:
         OverflowError,
     ):  # an invalid date in user text, such as February 31 or the year 1
         return match[0]
+
+
+def describe_expiry(at: datetime) -> str:
+    """Return "expires on …" or "expired on …"."""
+    return f"{'expired' if at <= timezone.now() else 'expires'} on {format_local_time(at)}"

@@ -9,15 +9,18 @@ NOTICE_PERIOD: Final = timedelta(days=14)
 """How long before a credential expires its owners are notified."""
 SHORT_LIFETIME: Final = timedelta(hours=2)
 """A credential that never lasted longer is renewed by a job, so its expiry is not announced."""
+EXPIRY_YEARS: Final = range(2000, 2200)
 
 
 def read_expiry(value: str) -> datetime | None:
-    content = value.encode()
-    return (
-        read_certificate_expiry(content)
-        or read_token_time(content, "exp")
+    """Return the expiry in a value, which may be of the form ``user:token`` or ``Bearer token``."""
+    token = value.rpartition(":")[2].rpartition(" ")[2]
+    expiry = (
+        read_certificate_expiry(value.encode())
+        or read_token_time(token.encode(), "exp")
         or _read_signature_expiry(value)
     )
+    return expiry if expiry and expiry.year in EXPIRY_YEARS else None
 
 
 def read_certificate_expiry(pem: bytes) -> datetime | None:

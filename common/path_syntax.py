@@ -77,7 +77,7 @@ def describe_foreign_syntax(pattern: str, root: str = "the repository's root") -
     return f"{problem} Did you mean {', '.join(patterns)}?{owners}"
 
 
-def looks_like_path(word: str) -> bool:
+def _looks_like_path(word: str) -> bool:
     return bool(set(word) & set("/*.")) and not word.startswith("@")
 
 
@@ -124,7 +124,7 @@ def _split_list(pattern: str) -> list[str]:
     patterns: list[str] = []
     for part in re.split("[,;|]", pattern):
         words = part.split()
-        patterns += words if all(map(looks_like_path, words)) else [part.strip()]
+        patterns += words if all(map(_looks_like_path, words)) else [part.strip()]
     return [text.strip("\"'`") for text in patterns]
 
 

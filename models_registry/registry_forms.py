@@ -44,7 +44,7 @@ class ModelList(forms.CheckboxSelectMultiple):
 
 
 class _PatternsField(TextListField):
-    def split_words(self, words: list[str], *, is_only_group: bool) -> list[str]:
+    def split_words(self, words: list[str]) -> list[str]:
         """A model's name can contain spaces, but hardly between wildcards or repositories."""
         return words if all(set(word) & set("*/") for word in words) else [" ".join(words)]
 

@@ -8,12 +8,11 @@ from django.db.models import Q
 from django.utils import timezone
 
 from audit.days import DayField, end_of_day
-from catalog.forms.users import UsernameField
+from catalog.forms.users import TeamChoiceField, UsernameField
 from catalog.models import (
     Environment,
     Project,
     Role,
-    Team,
     TokenScope,
     User,
     UserKind,
@@ -33,9 +32,7 @@ class AssignRoleForm(forms.Form):
     """Assigns a role to a user or team, optionally limited to environments or until a date."""
 
     user = UsernameField(label="User or service account", required=False)
-    team = forms.ModelChoiceField(
-        Team.objects.in_use(), label="Team", required=False, empty_label="No team"
-    )
+    team = TeamChoiceField(required=False, empty_label="No team")
     role = forms.ModelChoiceField(Role.objects.all(), label="Role", empty_label="Select a role")
     environments = forms.ModelMultipleChoiceField(
         Environment.objects.none(),

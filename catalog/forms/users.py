@@ -6,7 +6,7 @@ from django import forms
 
 from catalog.accounts.lookup import find_users_by_name
 from catalog.forms.suggestions import MAX_SUGGESTIONS, DatalistInput
-from catalog.models import IdentityKind, User, UserKind
+from catalog.models import IdentityKind, Team, User, UserKind
 from catalog.permissions import (
     ENVIRONMENT_PERMISSIONS,
     GLOBAL_PERMISSION_LABELS,
@@ -186,3 +186,13 @@ class TeamMemberForm(forms.Form):
         if user is None:
             raise forms.ValidationError("No user has this username.")
         return user
+
+
+class TeamChoiceField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
+    """Shows the slug too, because display names can repeat."""
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(Team.objects.in_use(), label="Team", **options)
+
+    def label_from_instance(self, team: Any) -> str:
+        return f"{team.name} ({team.slug})"

@@ -1,7 +1,7 @@
 """Project administrators manage stored secrets, and administrators the bindings of secret files."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import datetime
 from typing import Any, Final
 
@@ -19,6 +19,7 @@ from catalog.protection.review import reviewed_action
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.binding import check_secret_owner, lock_secret, save_binding
 from catalog.secrets.encryption import decrypt_secret
+from catalog.secrets.expiry import check_expiry
 from catalog.secrets.exposed.masking import exposed_names
 from catalog.secrets.models import SecretBinding, SecretSource, StoredSecret
 from catalog.secrets.names import reject_token
@@ -57,6 +58,7 @@ def set_secret(
         ApprovalRequired: a protected environment relies on the name, so the change was saved as a proposal.
     """
     require_permission(Permission.MANAGE_PROJECT, by, project)
+    check_expiry(expires_at)
     # A proposal stores the arguments of the reviewed action, so it must only see the ciphertext.
     ciphertext = encrypt_value(project, name, value)
     expiry = {"expires_at": expires_at} if expires_at else {}  # 0.6.0 may apply the proposal
@@ -87,6 +89,8 @@ def _set_encrypted_secret(
         value = decrypt_secret(ciphertext, context=secret.encryption_context)
     except SecretUnreadable as error:
         raise InvalidInput.for_field("value", str(error)) from error
+    if expires_at is None and secret.expires_at and _has_value(secret, value):
+        expires_at = secret.expires_at
     with _review(secret, "Add" if is_new else "Rotate", by=by):
         save_value(
             secret, encrypt_value(project, name, value), allowed, expires_at=expires_at, by=by
@@ -125,6 +129,12 @@ def delete_unused_pasted_secrets(project: Project) -> None:
     for secret in secrets:
         if not uses[secret.name] and secret.name not in proposed:
             _delete_value(secret, by=get_system_user())
+
+
+def _has_value(secret: StoredSecret, value: str) -> bool:
+    with suppress(SecretUnreadable):
+        return decrypt_secret(secret.ciphertext, context=secret.encryption_context) == value
+    return False
 
 
 def _delete_value(secret: StoredSecret, *, by: User) -> None:

@@ -6,13 +6,13 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.errors import NotFound
+from catalog.errors import InvalidInput, NotFound
 from catalog.models import User, get_system_user
 from catalog.permissions import Permission, require_permission
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.encryption import decrypt_secret
 from catalog.secrets.models import StoredSecret
-from common.credential_expiry import NOTICE_PERIOD, SHORT_LIFETIME, read_expiry
+from common.credential_expiry import EXPIRY_YEARS, NOTICE_PERIOD, SHORT_LIFETIME, read_expiry
 from common.governance import Safeguard, governed
 from common.http.webhook_signing import SecretUnreadable
 
@@ -27,6 +27,7 @@ def set_secret_expiry(secret: StoredSecret, expires_at: datetime | None, *, by: 
         NotFound: the secret was rotated or deleted since it was loaded.
     """
     require_permission(Permission.MANAGE_PROJECT, by, secret.project)
+    check_expiry(expires_at)
     locked = _lock_same_value(secret)
     if locked is None:
         raise NotFound(f"The secret {secret} was rotated or deleted in the meantime.")
@@ -55,6 +56,15 @@ def report_expiring_secrets() -> None:
         secret.save(update_fields=["is_expiry_reported"])
         until = _format_day(secret.expires_at)
         record(SecretEvent.EXPIRING, subject=secret, by=get_system_user(), until=until)
+
+
+def check_expiry(expires_at: datetime | None) -> None:
+    """Raise ``InvalidInput`` for a date that is a typo, or that stands for "never"."""
+    if expires_at and expires_at.year not in EXPIRY_YEARS:
+        raise InvalidInput.for_field(
+            "expires_at",
+            f"The year {expires_at.year} is out of range. Leave it empty for no expiry.",
+        )
 
 
 def find_stated_expiry(secret: StoredSecret) -> datetime | None:

@@ -10,7 +10,7 @@ from django.db.models.functions import Coalesce
 from django.utils import timezone
 
 from catalog.models import Project
-from catalog.zones import format_local_time
+from catalog.zones import describe_expiry
 from common.credential_expiry import NOTICE_PERIOD
 from common.secret_names import mask_name
 
@@ -158,10 +158,7 @@ class StoredSecret(models.Model):
 
     def describe_expiry(self) -> str:
         """Return a phrase such as "expires on …", or nothing if the expiry is unknown."""
-        if self.expires_at is None:
-            return ""
-        verb = "expired" if self.expires_at <= timezone.now() else "expires"
-        return f"{verb} on {format_local_time(self.expires_at)}"
+        return describe_expiry(self.expires_at) if self.expires_at else ""
 
     @property
     def encryption_context(self) -> str:

@@ -82,7 +82,8 @@ class RotateSecretPage(FormPage, _BaseSecretsPage):
         return [*super().crumbs, ("Secrets", self.get_success_url())]
 
     def get_form(self, data: Any = None) -> forms.Form:
-        return reject_if_outdated(RotateSecretForm(self.secret, data))
+        current = (self.secret.version, self.secret.expires_at)
+        return reject_if_outdated(RotateSecretForm(self.secret, data), secret=current)
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)

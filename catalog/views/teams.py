@@ -14,8 +14,9 @@ from catalog.actions.remove_team_member import remove_team_member
 from catalog.actions.rename_team import rename_team
 from catalog.actions.retire_team import retire_team
 from catalog.forms.users import NewTeamForm, RenameTeamForm, TeamMemberForm
-from catalog.models import Membership, Project, Team, User
+from catalog.models import Environment, Membership, Project, Team, User
 from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
+from catalog.protection.rules import load_rule_source
 from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
@@ -73,8 +74,13 @@ class TeamPage(Page):
             "memberships": roles,
             "may_manage": can_manage,
             "form": TeamMemberForm() if can_manage else None,
+            "is_named_by_rule": can_manage and not members.exists() and self._is_named_by_rule(),
             "rename_form": self.build_rename_form(),
         }
+
+    def _is_named_by_rule(self) -> bool:
+        environments = list(Environment.objects.in_use().select_related("project"))
+        return bool(load_rule_source().filter_by_approver_group(environments, team=self.team.slug))
 
     def build_rename_form(self, data: Any = None) -> RenameTeamForm:
         return reject_if_outdated(RenameTeamForm(data, initial={"name": self.team.name}))

@@ -171,7 +171,11 @@ class ServiceAccountTokenPage(TokenPage, ServiceAccountPage):
     def _get_replacement_context(self) -> dict[str, Any]:
         """Offer a token with the same name and scopes. Once it exists, revoking keeps the pending work."""
         token = self.token
-        if not (self.can_revoke and token.is_expiring):
+        has_expired = not token.revoked_at and token.expires_at <= timezone.now()
+        if not (
+            self.can_revoke
+            and (token.is_expiring or (has_expired and token.created_by != token.user))
+        ):
             return {}
         later = ApiToken.objects.usable().filter(
             user=token.user, name=token.name, expires_at__gt=token.expires_at

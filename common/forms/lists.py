@@ -28,8 +28,7 @@ class ListField(forms.CharField):
     """Splits at commas, semicolons, line breaks and spaces, except inside quotes.
 
     Args:
-        allows_spaces: whether a name can contain spaces. They then do not separate names, and text
-            whose only separators could be spaces is rejected.
+        allows_spaces: whether a name can contain spaces. Unquoted spaces are then ambiguous.
         item: a field that converts and validates each name. Repeated values are then kept.
     """
 
@@ -57,25 +56,18 @@ class ListField(forms.CharField):
             raise forms.ValidationError(f"Enter at most {self.max_text_length} characters.")
         if "\0" in text:
             raise forms.ValidationError("Null characters are not allowed.")
-        groups = list(_read_groups(text))
         names = []
-        for words in groups:
-            names += self.split_words(words, is_only_group=len(groups) == 1) if words[1:] else words
+        for words in _read_groups(text):
+            names += self.split_words(words) if words[1:] else words
         if self.item:
             return [self.item.clean(name) for name in names]
         return list(dict.fromkeys(names))
 
-    def split_words(self, words: list[str], *, is_only_group: bool) -> list[str]:
+    def split_words(self, words: list[str]) -> list[str]:
         """Return the names for a group of space-separated words."""
-        return self.join_words(words, is_only_group=is_only_group) if self.allows_spaces else words
-
-    def join_words(self, words: list[str], *, is_only_group: bool) -> list[str]:
-        """Return the words as one name, unless they could as well be several."""
-        if is_only_group:
-            raise forms.ValidationError(
-                f"Separate {join_first(words)} with commas. If it is one name, put it in quotes."
-            )
-        return [" ".join(words)]
+        if self.allows_spaces:
+            raise build_ambiguity_error(words)
+        return words
 
 
 class TextListField(ListField):
@@ -101,6 +93,12 @@ class TextListField(ListField):
     def _read_stored(self, text: str) -> list[str]:
         parts = re.split("," if self.allows_spaces else r"[,\s]", text)
         return list(filter(None, map(str.strip, parts)))
+
+
+def build_ambiguity_error(words: list[str]) -> forms.ValidationError:
+    return forms.ValidationError(
+        f"Separate {join_first(words)} with commas. If it is one name, put it in quotes."
+    )
 
 
 def format_list(names: Iterable[object]) -> str:

@@ -24,8 +24,7 @@ _PLAIN: Final = re.compile(r"[0-9]*[.,]?[0-9]*")
 _GROUPED: Final = re.compile(
     r"([1-9][0-9]{0,2}([.,' ])[0-9]{3}(?:\2[0-9]{3})*)(?:(?!\2)[.,]([0-9]+))?"
 )
-# The interface is in English, so 1.125 is a decimal. A final zero suggests thousands.
-_AMBIGUOUS: Final = re.compile(r"[1-9][0-9]{0,2}(?:,[0-9]{3}|\.[0-9]{2}0)")
+_AMBIGUOUS: Final = re.compile(r"[1-9][0-9]{0,2}[.,][0-9]{3}")
 
 
 class Percent(Enum):
@@ -69,7 +68,7 @@ class NumberField(forms.IntegerField):
             text = format_number(Decimal(str(value)))
         except ArithmeticError:
             return str(value)
-        return text.rstrip("0").rstrip(".") if _AMBIGUOUS.fullmatch(text.lstrip("-")) else text
+        return _disambiguate(text) if _AMBIGUOUS.fullmatch(text.lstrip("-")) else text
 
     def has_changed(self, initial: Any, data: Any) -> bool:
         if str(initial) == str(data):
@@ -105,6 +104,11 @@ def has_percent_sign(text: object) -> bool:
     return _normalize(str(text)).endswith("%")
 
 
+def _disambiguate(decimal: str) -> str:
+    """Return a number with three decimals as one with fewer or more, which cannot be thousands."""
+    return decimal.rstrip("0").rstrip(".") if decimal.endswith("0") else f"{decimal}0"
+
+
 def _normalize(text: str) -> str:
     """Return the text with ASCII digits and symbols, and without invisible characters."""
     visible = (char for char in text.translate(_SYMBOLS) if unicodedata.category(char) != "Cf")
@@ -119,7 +123,7 @@ def _parse_number(text: str) -> Decimal:
     sign, digits, exponent = parts.groups("")
     if _AMBIGUOUS.fullmatch(digits):
         whole, fraction = re.split("[.,]", digits)
-        decimal = f"{whole}.{fraction}".rstrip("0").rstrip(".")
+        decimal = _disambiguate(f"{whole}.{fraction}")
         message = f"{text} is ambiguous. Enter {sign}{whole}{fraction} or {sign}{decimal}."
         raise forms.ValidationError(message, code="ambiguous")
     if _PLAIN.fullmatch(digits):

@@ -14,20 +14,23 @@ _DIGEST_LENGTH: Final = 8
 FormT = TypeVar("FormT", bound=forms.Form)
 
 
-def reject_if_outdated(form: FormT) -> FormT:
+def reject_if_outdated(form: FormT, **replaced: object) -> FormT:
     """Add a hidden field with digests of the initial values, and return the form.
 
     A bound form needs the initial values that are stored now. Data without the field is not checked.
+
+    Args:
+        replaced: what the form replaces without showing it in a field, such as ``secret=version``.
     """
-    form.fields[OPENED_VALUES] = _OpenedValuesField(form)
+    form.fields[OPENED_VALUES] = _OpenedValuesField(form, replaced)
     return form
 
 
 class _OpenedValuesField(forms.Field):
     widget = forms.HiddenInput
 
-    def __init__(self, form: forms.Form) -> None:
-        self.form = form
+    def __init__(self, form: forms.Form, replaced: dict[str, object]) -> None:
+        self.form, self.replaced = form, replaced
         super().__init__(required=False, initial=self._format_digests)
 
     def has_changed(self, initial: Any, data: Any) -> bool:
@@ -39,10 +42,12 @@ class _OpenedValuesField(forms.Field):
     def validate(self, value: Any) -> None:
         """A field conflicts if it has changed since, and the form would change it again."""
         opened = dict(entry.partition("=")[::2] for entry in str(value or "").split())
-        conflicts = [
-            str(self.form[name].label)
-            for name, digest in self._get_digests().items()
-            if opened.get(name, digest) != digest and name in self.form.changed_data
+        changed = [
+            name for name, now in self._get_digests().items() if opened.get(name, now) != now
+        ]
+        conflicts = [f"the {name}" for name in changed if name in self.replaced]
+        conflicts += [
+            str(self.form[name].label) for name in changed if name in self.form.changed_data
         ]
         if conflicts:
             raise forms.ValidationError(
@@ -56,7 +61,8 @@ class _OpenedValuesField(forms.Field):
 
     def _get_digests(self) -> dict[str, str]:
         fields = (field for field in self.form if field.name != OPENED_VALUES)
-        return {field.name: _digest(field.initial) for field in fields}
+        values = {field.name: field.initial for field in fields} | self.replaced
+        return {name: _digest(value) for name, value in values.items()}
 
 
 def _digest(value: Any) -> str:

@@ -7,7 +7,8 @@ from django import forms
 
 from catalog.errors import InvalidInput
 from catalog.forms.members import TOKEN_LIFETIME_CHOICES
-from catalog.models import Environment, Project, Role, Team, User
+from catalog.forms.users import TeamChoiceField
+from catalog.models import Environment, Project, Role, User
 from integrations.directory.models import MAX_NAME_LENGTH
 from integrations.sso.models import IdentityProvider
 
@@ -36,7 +37,7 @@ class TeamMappingForm(forms.Form):
     """Maps a group to a team."""
 
     group = _build_group_field()
-    team = forms.ModelChoiceField(Team.objects.in_use(), label="Team", empty_label="Select a team")
+    team = TeamChoiceField(empty_label="Select a team")
 
 
 class RoleMappingForm(forms.Form):

@@ -10,7 +10,7 @@ from django.utils import timezone
 from catalog.models import ArtifactVersion
 from catalog.secrets.expiry import record_observed_expiry
 from catalog.secrets.stored import find_stored_secret
-from common.credential_expiry import SHORT_LIFETIME
+from common.credential_expiry import EXPIRY_YEARS, SHORT_LIFETIME
 from deployments.live_state.deployed_versions import get_deployed_states
 from integrations.git_providers.agent_commits import attribute_agent_commits
 from integrations.git_providers.client import RepositoryClient, ResourceNotFound
@@ -125,6 +125,8 @@ def _fetch_comparisons(repository: Repository, client: RepositoryClient) -> None
 def _record_token_expiry(repository: Repository, client: RepositoryClient) -> None:
     expires_at = client.token_expires_at
     if not (repository.secret and expires_at) or expires_at < timezone.now() + SHORT_LIFETIME:
+        return
+    if expires_at.year not in EXPIRY_YEARS:
         return
     secret = find_stored_secret(get_token_secret_ref(repository))
     if secret and secret.expires_at != expires_at and secret.updated_at < client.created_at:

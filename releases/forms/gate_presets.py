@@ -80,23 +80,35 @@ def get_kind_presets(kind: str) -> Sequence[Preset]:
     return next((parser.presets for parser in get_uploadable_kinds() if parser.kind == kind), ())
 
 
-def get_preset_choices() -> list[dict[str, Any]]:
+def find_edited_preset(data: Mapping[str, str]) -> tuple[str, Preset] | None:
+    """Return the kind and the first preset whose fields the user changed."""
+    for kind in get_uploadable_kinds():
+        for preset in kind.presets:
+            form = PresetForm(kind.kind, preset, data)
+            if any(form.add_prefix(name) in data for name in form.changed_data):
+                return kind.kind, preset
+    return None
+
+
+def get_preset_choices(data: Mapping[str, str] | None = None) -> list[dict[str, Any]]:
     """Return each evidence kind that has presets, with every preset's fields and resulting rule."""
     return [
         {
             "kind": kind.kind,
             "title": kind.title,
-            "presets": [_describe_preset(kind.kind, preset) for preset in kind.presets],
+            "presets": [_describe_preset(kind.kind, preset, data) for preset in kind.presets],
         }
         for kind in get_uploadable_kinds()
         if kind.presets
     ]
 
 
-def _describe_preset(kind: str, preset: Preset) -> dict[str, Any]:
+def _describe_preset(kind: str, preset: Preset, data: Mapping[str, str] | None) -> dict[str, Any]:
+    is_submitted = any(name.startswith(f"{kind}:{preset.name}:") for name in data or ())
+    form = PresetForm(kind, preset, data if is_submitted else None)
     return {
         "key": f"{kind}:{preset.name}",
         "title": preset.format_title(),
         "rule": format_gate_condition(preset.build_gate(kind, {})),
-        "fields": PresetForm(kind, preset),
+        "fields": form,
     }

@@ -121,4 +121,4 @@ def remove_version(purl: str) -> str:
     """Reduce `pkg:npm/%40acme/tool@1.2?x=y` to `pkg:npm/%40acme/tool`."""
     name = purl.partition("?")[0].partition("#")[0]
     before, at, _ = name.rpartition("@")
-    return before if at and not before.endswith("/") else name
+    return before if at and before and not before.endswith("/") else name

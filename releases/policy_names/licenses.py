@@ -18,6 +18,10 @@ from report_formats.facts.licenses import (
 def check_license(term: Term) -> NameCheck:
     matches: list[str] = []
     for name in split_list_entry(term.value):
+        exception = re.split("(?i) WITH ", name)[1:]
+        if exception and not resolve_list_entry(exception[0], is_denied=False):
+            suggestion = suggest_spelling(exception[0], get_spdx_ids())
+            return build_mistake(term, f"{exception[0]} is not an SPDX exception.{suggestion}")
         if name.startswith(CUSTOM_LICENSE_PREFIX):
             matches.append(name)
         elif ids := resolve_list_entry(name, is_denied=term.kind is TermKind.DENIED_LICENSE):
@@ -40,7 +44,9 @@ def _is_spdx_id(name: str) -> bool:
 
 def _describe_unknown_license(name: str) -> str:
     family = f"{name.strip('^$.*-')}-*"
-    if resolve_list_entry(family, is_denied=False):
+    if name.upper() == "UNLICENSED":  # npm's mark for proprietary code, the opposite of Unlicense
+        suggestion = ""
+    elif resolve_list_entry(family, is_denied=False):
         suggestion = f" Did you mean {family}?"
     else:
         suggestion = suggest_spelling(name, [*sorted(get_spdx_ids()), "AGPL", "GPL", "LGPL"])
@@ -50,7 +56,11 @@ def _describe_unknown_license(name: str) -> str:
 
 def check_package(term: Term) -> NameCheck:
     """An SBOM without package URLs names its components, so a plain name can be right too."""
+    if "*" in term.value:
+        return build_mistake(term, f"{term.value} has a wildcard. List each exempt package.")
     package = remove_version(term.value)
+    if package.startswith("pkg:"):
+        package = package.replace("/@", "/%40")
     if package == term.value:
         return NameCheck(term)
-    return build_mistake(term, f"An exemption covers all versions. Enter {package}.")
+    return build_mistake(term, f"Write it as SBOMs do, without a version. Enter {package}.")

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Sequence
 from unicodedata import normalize
 
+from common.forms.lists import format_list
 from common.path_syntax import describe_foreign_syntax
 from releases.gates.gate import BotPath
 from releases.policy.document.conditions import RuleCondition
@@ -37,7 +38,7 @@ def _suggest_pattern(term: Term, paths: Sequence[str]) -> str:
     names = {name for path in paths for name in path.split("/")}
     for pattern in _iter_variants(term.value, names):
         if pattern != term.value and _find_matches(term.kind, pattern, paths):
-            return f" Did you mean {pattern}?"
+            return f" Did you mean {format_list([pattern])}?"
     if set(term.value) & set("*?["):
         return ""
     folders = {path.rpartition("/")[0] for path in paths}

@@ -21,6 +21,7 @@ from catalog.permissions import (
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.pagination import paginate
 from catalog.views.projects import BaseEnvironmentPage
+from common.forms.outdated import reject_if_outdated
 from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
 from releases.approvals.blocking_authors import get_policy_warnings
@@ -237,7 +238,9 @@ class ChoosePolicy(FormPage, BaseEnvironmentPage):
             .latest_published()
             .order_by("policy__title")
         )
-        return ChoosePolicyForm(data, offered=offered)
+        active = PolicyActivation.objects.filter(environment=self.environment, ended_at=None)
+        version = active.values_list("policy_version", flat=True).first()
+        return reject_if_outdated(ChoosePolicyForm(data, offered=offered), policy=version)
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""

@@ -23,7 +23,7 @@ from releases.actions.save_policy_version import (
 from releases.calendar.environment_calendar import load_environment_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.evidence.custom_kinds import get_all_kinds
-from releases.forms.gate_presets import add_preset_gate, get_preset_choices
+from releases.forms.gate_presets import add_preset_gate, find_edited_preset, get_preset_choices
 from releases.forms.policies import (
     SAMPLE_POLICY_PATH,
     PolicyDocumentForm,
@@ -203,7 +203,14 @@ class EditPolicyPage(FormPage, PolicyPage):
             if environment
             else [],
         }
+        if status != HTTPStatus.OK:
+            draft |= self._get_side_panel_input()
         return super().render_page(status, **{**draft, **instead})
+
+    def _get_side_panel_input(self) -> dict[str, Any]:
+        data = self.request.POST.dict()
+        kind, _ = find_edited_preset(data) or ("", None)
+        return {"kinds": get_preset_choices(data), "picked_from": kind, "typed": data}
 
     def get_preview_form(self) -> PreviewEnvironmentForm:
         """Return the form that selects the preview environment.
@@ -230,6 +237,7 @@ class EditPolicyPage(FormPage, PolicyPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         document = fields["document"]
+        _reject_unapplied_input(self.request.POST.dict())
         self._reject_new_mistakes(document)
         self.saved = save_policy_version(
             self.policy, document=document, based_on=self._based_on, by=self.caller
@@ -246,6 +254,17 @@ class EditPolicyPage(FormPage, PolicyPage):
 
     def get_success_url(self) -> str:
         return reverse("releases:policy", args=[self.policy.name])
+
+
+def _reject_unapplied_input(data: dict[str, Any]) -> None:
+    """The fields of the side panel take effect only with their own button."""
+    if edited := find_edited_preset(data):
+        raise InvalidInput(
+            f"You changed the gate “{edited[1].format_title()}” in the side panel, but did not add "
+            "it. Select Add there, or undo the change."
+        )
+    if data.get("bot_login") or data.get("bot_paths"):
+        raise InvalidInput("Select Set bot in the side panel, or clear its fields.")
 
 
 def _edit_document(document: Any, data: dict[str, Any]) -> tuple[Any, str]:

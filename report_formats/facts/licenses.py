@@ -22,6 +22,20 @@ _INVALID_ID_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9.]+")
 _LONG_EXPRESSION: Final = re.compile(r"\S{1,500}(?: (?:AND|OR|WITH) \S{1,500}){1,1000}")
 _CLASSIFIER_PREFIX: Final = "License ::"
 _GNU_SUFFIX: Final = re.compile(r"-(?:only|or-later)$")
+_BARE_GPL: Final = re.compile(r"(^|\(| AND | OR )GPL(?=$|\)| AND | OR )", re.IGNORECASE)
+_DEPRECATED_IDS: Final = {
+    f"gpl-{version}-with-{name}-exception": f"GPL-{version}-only WITH {exception}"
+    for version, name, exception in (
+        ("2.0", "autoconf", "Autoconf-exception-2.0"),
+        ("2.0", "bison", "Bison-exception-2.2"),
+        ("2.0", "classpath", "Classpath-exception-2.0"),
+        ("2.0", "font", "Font-exception-2.0"),
+        ("2.0", "gcc", "GCC-exception-2.0"),
+        ("3.0", "autoconf", "Autoconf-exception-3.0"),
+        ("3.0", "gcc", "GCC-exception-3.1"),
+    )
+}
+"""Those that the library does not replace. https://spdx.org/licenses/#deprecated"""
 _CATEGORIES: Final = frozenset(
     map(build_name_key, ("OSI Approved", "DFSG approved", "Freely Distributable", "Public Domain"))
 )
@@ -68,6 +82,7 @@ def _is_redundant(text: str, stated: set[str]) -> bool:
 @lru_cache(maxsize=8192)
 def find_spdx_ids(name: str) -> tuple[str, ...]:
     """Return the SPDX licenses that a name can mean: one for "MIT License", several for "GPL"."""
+    name = _DEPRECATED_IDS.get(name.lower(), name)
     return (name,) if is_spdx_license(name) else _get_name_index().get(build_name_key(name), ())
 
 
@@ -114,10 +129,11 @@ def _evaluate_node(node: Any, allow: tuple[str, ...], deny: tuple[str, ...]) -> 
 def _evaluate_license_id(
     name: str, allow: tuple[str, ...], deny: tuple[str, ...]
 ) -> LicenseVerdict:
-    if name in allow or name in _list_exceptions(allow, deny):
+    name = _DEPRECATED_IDS.get(name.lower(), name)
+    if (name in allow and name not in deny) or name in _list_exceptions(allow, deny):
         return LicenseVerdict.ALLOWED
     names = {name, name.partition(" WITH ")[0]}
-    if _matches_any(names, _resolve_list(deny, is_denied=True)):
+    if _matches_any(names | {name.rpartition(" WITH ")[2]}, _resolve_list(deny, is_denied=True)):
         return LicenseVerdict.DENIED
     if _matches_any(names, _resolve_list(allow, is_denied=False)):
         return LicenseVerdict.ALLOWED
@@ -132,16 +148,27 @@ def _evaluate_license_id(
 def resolve_list_entry(entry: str, *, is_denied: bool) -> tuple[str, ...]:
     """Return the SPDX licenses that an entry of an allow or deny list stands for, if any.
 
-    Denying a GNU version without a suffix, such as `GPL-3.0`, also denies "or later".
+    Denying a GNU version without a suffix, such as `GPL-3.0`, also denies "or later". Denying
+    `GPL-2.0+` denies every version from 2.0.
     """
     if set(entry) & set("*?["):
         return tuple(name for name in sorted(get_spdx_ids()) if _matches_any({name}, (entry,)))
     names = extract_license_ids(_normalize_expression(entry))
     is_family = len(names) == 1 and len(find_spdx_ids(entry)) > 1
     ids = [spdx_id for name in ([entry] if is_family else names) for spdx_id in find_spdx_ids(name)]
-    if is_denied and "only" not in entry.lower():
-        ids += [name.replace("-only", "-or-later") for name in ids]
+    if is_denied and not is_spdx_license(entry) and "only" not in entry.lower():
+        ids += [other for name in ids for other in _list_covered_versions(name)]
     return tuple(dict.fromkeys(ids))
+
+
+def _list_covered_versions(spdx_id: str) -> list[str]:
+    """Return the other GNU licenses that a user means by a version, or by a version and a plus sign."""
+    if "-only" in spdx_id:
+        return [spdx_id.replace("-only", "-or-later")]
+    if not spdx_id.endswith("-or-later"):
+        return []
+    family, first = spdx_id.partition("-")[0], spdx_id.removesuffix("-or-later")
+    return [name for name in find_spdx_ids(family) if name >= first]
 
 
 @lru_cache(maxsize=256)
@@ -192,7 +219,8 @@ def _normalize_expression(license_text: str) -> str:
         license_text, len(license_text) if is_expression else _MAX_EXPRESSION_LENGTH
     )
     try:
-        parsed = _get_licensing().parse(text, validate=False)
+        # The library would read a bare "GPL" as version 1.0 or later, which no other version's ban covers.
+        parsed = _get_licensing().parse(_BARE_GPL.sub(r"\1GNU-GPL", text), validate=False)
     except Exception:  # noqa: BLE001 -- it raises AttributeError and others for texts such as "MIT OR"
         parsed = None
     if parsed is None or any(" " in id_ and " WITH " not in id_ for id_ in _collect_ids(parsed)):

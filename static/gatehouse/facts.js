@@ -1,6 +1,14 @@
 // Policy editor: inserts and autocompletes fact names after `evidence.`.
 (function () {
   "use strict";
+  // In the side panel, Enter selects the button beside the field instead of saving the draft.
+  document.addEventListener("keydown", (event) => {
+    const button = event.target.closest(".gh-line")?.querySelector("button[form=policy]");
+    if (event.key !== "Enter" || event.isComposing || !button || !event.target.matches("input")) return;
+    event.preventDefault();
+    button.click();
+  });
+
   const editor = document.querySelector("textarea.gh-editor");
   const hints = document.querySelector("[data-hints]");
   if (!editor || !hints) return;

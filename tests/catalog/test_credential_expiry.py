@@ -139,6 +139,8 @@ def test_expiry_of_a_secret_from_an_earlier_version_is_read(project):
     [
         ("sv=2024-11-04&se=2030-01-02T03%3A04%3A05Z&sig=abc", "2030-01-02"),
         ("https://a.example/c?se=2030-01-02&sig=abc", "2030-01-02"),
+        (f"ci:{jwt.encode({'exp': 1893542400}, 'k' * 32)}", "2030-01-02"),
+        ("se=9999-12-31&sig=abc", None),
         ("se=never&sig=abc", None),
         ("a.b.c", None),
         (jwt.encode({"exp": "soon"}, "k" * 32), None),
@@ -154,3 +156,26 @@ def test_stated_expiry_is_read(value, day):
 def test_github_header_is_read(text):
     expiry = read_token_expiry({"github-authentication-token-expiration": text})
     assert expiry.timestamp() == 1893499200
+
+
+def test_task_stays_while_nothing_replaces_an_expired_token(account):
+    call_api(factories.token(account))
+    now = timezone.now()
+    account.api_tokens.update(created_at=now - timedelta(days=90), expires_at=now)
+    assert "It expired on" in read_inbox("oskar")
+    factories.token(account)
+    assert "Replace the token" not in read_inbox("oskar")
+
+
+def test_same_value_keeps_its_expiry_and_an_outdated_form_changes_nothing(project):
+    oskar, client = factories.person("oskar"), sign_in("oskar")
+    soon, url = timezone.now() + timedelta(days=5), "/projects/payments/secrets/gitlab/rotate/"
+    set_secret(project, name="gitlab", value="opaque", expires_at=soon, by=oskar)
+    opened = get_form_values(
+        client.get(url).context["form"], value="other", expires_at="", hosts=""
+    )
+    set_secret(project, name="gitlab", value="opaque", by=oskar)
+    assert "someone changed the secret" in client.post(url, opened).text
+    assert StoredSecret.objects.values_list("version", "expires_at").get() == (2, soon)
+    never = client.post(url, {"expires_at": "9999-12-31T12:00"})
+    assert never.status_code == 422 and "Leave it empty" in never.text

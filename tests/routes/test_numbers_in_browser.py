@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import pytest
 from django.apps import apps
+from playwright.sync_api import expect
 
 from audit.models import Event
 from releases.actions.save_policy_version import save_policy_version
@@ -251,8 +252,8 @@ def test_time_limits_and_gate_presets(transactional_db, names, open_page):
     assert {name: stored[name.removeprefix("times-")] for name in typed} == typed
 
     for name in fields.keys() - limits.keys():
-        type_into(open_page(EDITOR), name, "7,25")
-        page.locator(f'button[value="{name.rpartition(":")[0]}"]').click()
+        type_into(open_page(EDITOR), name, "7,25").press("Enter")
+        expect(page.get_by_text("Rule added")).to_be_visible()
         page.get_by_role("button", name="Save draft").click()
         assert "= 7.25" in json.dumps(read_draft()["gates"][-1]), name
 

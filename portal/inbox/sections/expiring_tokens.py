@@ -7,14 +7,14 @@ from django.urls import reverse
 
 from catalog.models import ApiToken
 from catalog.permissions import Permission
-from catalog.zones import format_local_time
+from catalog.zones import describe_expiry
 from common.credential_expiry import NOTICE_PERIOD, SHORT_LIFETIME
 from portal.inbox.row import InboxRow
 from portal.inbox.section import IS_UNARCHIVED_SQL, InboxSection, build_administers_sql
 
 
 class ExpiringTokensSection(InboxSection):
-    """The condition is that of ``ApiToken.objects.expiring()``."""
+    """A token that was in use stays for two weeks after its expiry, unless the account has a newer one."""
 
     name = "expiring_tokens"
     title = "Expiring CI tokens"
@@ -23,9 +23,14 @@ class ExpiringTokensSection(InboxSection):
             SELECT token.id AS number, account.project_id, token.expires_at
             FROM catalog_apitoken token
             JOIN catalog_serviceaccount account ON account.user_id = token.user_id
-            WHERE token.revoked_at IS NULL AND token.expires_at > statement_timestamp()
+            WHERE token.revoked_at IS NULL
+              AND token.expires_at > statement_timestamp() - %(notice_period)s
               AND token.expires_at < statement_timestamp() + %(notice_period)s
               AND token.expires_at > token.created_at + %(short_lifetime)s
+              AND (token.expires_at > statement_timestamp() OR token.last_used_at IS NOT NULL AND NOT EXISTS (
+                  SELECT FROM catalog_apitoken newer WHERE newer.user_id = token.user_id
+                    AND newer.created_at > token.expires_at - %(notice_period)s AND newer.id > token.id
+              ))
               AND {build_administers_sql("account.project_id", Permission.MANAGE_SERVICE_ACCOUNTS)}
         ) cr WHERE {IS_UNARCHIVED_SQL}"""  # noqa: S608 -- composed of constants
     order = "cr.expires_at"
@@ -44,7 +49,7 @@ class ExpiringTokensSection(InboxSection):
                 title=f"Replace the token “{token.name}” of {token.user.username}",
                 when=None,
                 reason=token.user.service_account.project.name,
-                ask=f"It expires on {format_local_time(token.expires_at)}.",
+                ask=f"It {describe_expiry(token.expires_at)}.",
             )
             for token in tokens.select_related("user__service_account__project")
         ]

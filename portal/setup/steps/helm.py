@@ -13,6 +13,7 @@ from catalog.errors import InvalidState
 from catalog.protection.proposal_context import review_together
 from catalog.secrets.fields import CredentialField
 from catalog.secrets.form_page import offer_secrets
+from common.forms.outdated import reject_if_outdated
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.helm.fields import CHART_SOURCE_FIELD, RELEASE_FIELD
@@ -121,7 +122,9 @@ class HelmStep(SetupStep):
         )
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
-        return offer_secrets(HelmForm(state, data), [state.project]) if state.helm_targets else None
+        if not state.helm_targets:
+            return None
+        return offer_secrets(reject_if_outdated(HelmForm(state, data)), [state.project])
 
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str:
         """Each target is tested again, which reads the chart."""

@@ -10,6 +10,7 @@ from django.urls import reverse
 
 from catalog.models import ArtifactKind, Environment, Tier
 from catalog.permissions import GlobalPermission, Permission, has_global_permission
+from common.forms.outdated import reject_if_outdated
 from portal.setup.project_policies import copy_for_environment, keep_metric_gates, list_metric_gates
 from portal.setup.promotion_order import get_base_name, get_predecessors, require_predecessor
 from portal.setup.state import SetupState
@@ -100,7 +101,7 @@ class PolicyStep(SetupStep):
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
         """Preselect the policies used in other environments of the same tier."""
-        return PolicyForm(state, data) if state.environments else None
+        return reject_if_outdated(PolicyForm(state, data)) if state.environments else None
 
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str:
         """Activate the selected policies."""

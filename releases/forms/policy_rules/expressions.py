@@ -9,7 +9,7 @@ from django import forms
 
 from common.forms.numbers import Percent
 from releases.forms.policy_rules.base import build_checkboxes
-from releases.forms.policy_rules.fields import DecimalTextField, is_in_percent
+from releases.forms.policy_rules.fields import DecimalTextField, PercentField, is_in_percent
 from releases.gates import Gate
 from report_formats.discovery import get_uploadable_kinds
 
@@ -75,11 +75,12 @@ def build_limit_field(kind: str, fact: str, *, label: str, initial: object) -> D
     is_measured = not is_built_in or kind in _MEASURING_KINDS
     options: dict[str, Any] = {"label": label, "initial": initial, "required": True}
     if is_in_percent(fact) or kind == "web_quality":
-        return DecimalTextField(percent=Percent.UNIT, min_value=0, max_value=100, **options)
+        return PercentField(**options)
     if is_measured:
         is_signed = Decimal(str(initial)) < 0
         return DecimalTextField(min_value=None if is_signed else 0, **options)
-    return DecimalTextField(percent=Percent.INVALID, min_value=0, **options)
+    maximum = 10 if (kind, fact) == ("scorecard", "score") else None
+    return DecimalTextField(percent=Percent.INVALID, min_value=0, max_value=maximum, **options)
 
 
 def list_limited_facts(expression: str) -> Iterator[tuple[str, str]]:
@@ -87,6 +88,12 @@ def list_limited_facts(expression: str) -> Iterator[tuple[str, str]]:
     for index, term in enumerate(expression.split(" && ")):
         if match := _LIMIT.fullmatch(term):
             yield f"limit_{index}", match[1]
+
+
+def update_title(title: str, old_limit: object, new_limit: object) -> str:
+    """Return the title with the new limit, if it states the old one exactly once."""
+    number = re.compile(rf"(?<![\w.]){re.escape(str(old_limit))}(?!\.?\w)")
+    return number.sub(str(new_limit), title) if len(number.findall(title)) == 1 else title
 
 
 def update_expression(expression: str, changed: Mapping[str, Any]) -> str:

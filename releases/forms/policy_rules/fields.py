@@ -7,16 +7,18 @@ from typing import Any, Final
 
 from django import forms
 
-from common.forms.lists import ListField
+from common.forms.lists import ListField, build_ambiguity_error
 from common.forms.numbers import NumberField, Percent, format_number, has_percent_sign
 from common.path_patterns import matches_glob
-from common.path_syntax import looks_like_path
 from releases.policy_names.recent_builds import RecentBuilds
 from report_formats.facts.licenses import split_list_entry
 
+_LARGE_PERCENTAGE: Final = 10
+_WHOLE_PATH: Final = re.compile(r".*(?:[/*]|\.\w+)")
+_OWNER_OR_COMMENT: Final = re.compile(r"[@#].*|[\w.+-]+@[\w.-]+")
 _PERCENT_NAME: Final = re.compile("percent|pct", re.IGNORECASE)
 _FRACTION_NAME: Final = re.compile(
-    r"(?:^|[_./])(?:accuracy|auc|f1|precision|recall|share)(?:_score|_macro|_micro|_weighted)?$"
+    r"(?:^|[_./])(?:accuracy|auc|f1|precision|recall|share|selection_rate|positive_rate)(?:_score|_macro|_micro|_weighted)?$"
 )
 
 
@@ -74,14 +76,31 @@ class RelativeToleranceField(ToleranceField):
         return number
 
 
+class PercentField(DecimalTextField):
+    """A limit from 0 to 100."""
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(percent=Percent.UNIT, min_value=0, max_value=100, **options)
+
+    def to_python(self, value: Any) -> Any:
+        """Where the limit is a large percentage, 0.85 was probably meant as 85%."""
+        number = super().to_python(value)
+        is_large = Decimal(self.initial or 0) >= _LARGE_PERCENTAGE
+        if is_large and number and 0 < number < 1 and not has_percent_sign(value):
+            raise forms.ValidationError(
+                f"This limit is in percent. Enter {number.scaleb(2):f}%, or {number:f}% if you mean that."
+            )
+        return number
+
+
 class PathsField(ListField):
-    def split_words(self, words: list[str], *, is_only_group: bool) -> list[str]:
+    def split_words(self, words: list[str]) -> list[str]:
         """Keep a line of CODEOWNERS whole, so that its check can explain it."""
-        if any("@" in word[:1] or word.startswith("#") for word in words[1:]):
+        if any(_OWNER_OR_COMMENT.fullmatch(word) for word in words[1:]):
             return [" ".join(words)]
-        if all(map(looks_like_path, words)):
+        if all(map(_WHOLE_PATH.fullmatch, words)):
             return words
-        return self.join_words(words, is_only_group=is_only_group)
+        raise build_ambiguity_error(words)
 
 
 class ArtifactsField(ListField):
@@ -91,23 +110,33 @@ class ArtifactsField(ListField):
         super().__init__(**options)
         self.builds = builds
 
-    def split_words(self, words: list[str], *, is_only_group: bool) -> list[str]:
+    def split_words(self, words: list[str]) -> list[str]:
         names = [name for row in self.builds.artifacts for name in row.names]
         if any(matches_glob(name, " ".join(words)) for name in names):
             return [" ".join(words)]
         if all(any(matches_glob(name, word) for name in names) for word in words):
             return words
-        return self.join_words(words, is_only_group=is_only_group)
+        raise build_ambiguity_error(words)
 
 
 class LicensesField(ListField):
-    def split_words(self, words: list[str], *, is_only_group: bool) -> list[str]:
+    def to_python(self, value: Any) -> Any:
+        """The comma in "Apache License, Version 2.0" separates nothing."""
+        text = str(self.prepare_value(value) or "")
+        return super().to_python(re.sub(r"(?i),(?= version [0-9])", "", text))
+
+    def split_words(self, words: list[str]) -> list[str]:
         return split_list_entry(" ".join(words))
 
 
 def is_in_percent(metric: str) -> bool:
     """Return whether the name says that the metric's values go up to 100."""
     return bool(_PERCENT_NAME.search(metric))
+
+
+def is_fraction(metric: str) -> bool:
+    """Return whether the name is that of a score that is usually between 0 and 1."""
+    return bool(_FRACTION_NAME.search(metric))
 
 
 def check_scale(
@@ -122,9 +151,12 @@ def check_scale(
     if has_percent_sign(field.data) and (is_in_percent(metric) or largest > 1):
         message = f"{metric} is not between 0 and 1. Enter a number without the percent sign."
         form.add_error(name, message)
-    elif _FRACTION_NAME.search(metric) and limit < 0:
+    elif name.endswith("_change"):
+        if is_fraction(metric) and recent and largest <= 1 <= abs(limit):
+            form.add_error(name, f"{metric} is between 0 and 1. Enter a difference such as 0.02.")
+    elif is_fraction(metric) and limit < 0:
         form.add_error(name, f"{metric} is never negative. Enter 0 or more.")
-    elif _FRACTION_NAME.search(metric) and recent and largest <= 1 < limit:
+    elif is_fraction(metric) and recent and largest <= 1 < limit:
         message = f"{metric} is between 0 and 1. Add a percent sign, or enter a fraction."
         form.add_error(name, message)
 

@@ -1,6 +1,7 @@
 """The form for a gate of any type."""
 
 from collections.abc import Sequence
+from decimal import Decimal
 from typing import Any, Final
 
 from django import forms
@@ -8,7 +9,7 @@ from django import forms
 from catalog.forms.suggestions import DatalistInput
 from catalog.models import ArtifactKind, RiskTier
 from common.forms.lists import ListField
-from common.forms.numbers import NumberField, Percent
+from common.forms.numbers import NumberField
 from releases.forms.policy_draft import get_rule_title
 from releases.forms.policy_rules.base import (
     Path,
@@ -19,14 +20,17 @@ from releases.forms.policy_rules.expressions import (
     build_expression_fields,
     list_limited_facts,
     update_expression,
+    update_title,
 )
 from releases.forms.policy_rules.fields import (
     ArtifactsField,
     DecimalTextField,
     LicensesField,
+    PercentField,
     RelativeToleranceField,
     ToleranceField,
     check_scale,
+    is_fraction,
 )
 from releases.forms.policy_time_limits import MAX_HOURS
 from releases.gates import Gate
@@ -232,18 +236,30 @@ class GateForm(RuleForm):
         limits = dict(list_limited_facts(self.rule.get("expression", "")))
         for index in range(len(self.rule.get("compare", {}).get("metrics", ()))):
             prefix = f"compare_metrics_{index}"
-            limits[f"{prefix}_threshold"] = self.cleaned_data.get(f"{prefix}_metric", "")
+            metric = self.cleaned_data.get(f"{prefix}_metric", "")
+            limits |= {f"{prefix}_threshold": metric, f"{prefix}_min_absolute_change": metric}
         for name, metric in limits.items():
-            if getattr(self.fields.get(name), "percent", None) is Percent.FRACTION:
+            if name in self.changed_data and not isinstance(self.fields[name], PercentField):
                 rows = self.builds.iter_measurements(self._selector)
                 values = (row.value for row in rows if row.metric == metric)
                 check_scale(self, name, metric, values)
+        difference = Decimal(self.cleaned_data.get("fairness_max_difference") or 0)
+        if difference > 1 and is_fraction(self.cleaned_data.get("fairness_metric", "")):
+            message = "Rates are between 0 and 1. Add a percent sign, or enter a fraction."
+            self.add_error("fairness_max_difference", message)
         super().clean()
+
+    def _update_title(self, changed: dict[str, Any]) -> None:
+        """A title that the user typed is applied afterwards."""
+        for name, limit in changed.items():
+            if name.startswith("limit_") and "title" in self.rule:
+                self.rule["title"] = update_title(self.rule["title"], self[name].initial, limit)
 
     def apply_changes(self) -> None:
         if original := self.rule.get("expression"):
             changed = {name: self.cleaned_data[name] for name in self.changed_data}
             self.rule["expression"] = update_expression(original, changed)
+            self._update_title(changed)
             if "expression" in changed and self.rule["expression"] != original:
                 raise forms.ValidationError("Change the expression or the fields above, not both.")
         super().apply_changes()

@@ -27,12 +27,11 @@ def test_brackets_and_apostrophes_stay_in_a_name(name):
     assert ListField().clean(name) == [name]
 
 
-def test_spaces_that_may_belong_to_a_name_need_commas_or_quotes():
+def test_spaces_that_may_belong_to_a_name_need_quotes():
     field = ListField(allows_spaces=True)
-    assert field.clean("sex, age group") == ["sex", "age group"]
-    assert field.clean('"age group"') == ["age group"]
+    assert field.clean('sex, "age group"') == ["sex", "age group"]
     with pytest.raises(forms.ValidationError, match="Separate sex and age with commas"):
-        field.clean("sex age")
+        field.clean("sex age, region")
 
 
 def test_items_are_converted_and_may_repeat():

@@ -13,7 +13,7 @@ from common.forms.numbers import NumberField, Percent
 @pytest.mark.parametrize(
     ("typed", "number"),
     [
-        ("0,02", "0.02"), ("0.02", "0.02"), (",5", "0.5"), (" 0,125 ", "0.125"), ("1.125", "1.125"),
+        ("0,02", "0.02"), ("0.02", "0.02"), (",5", "0.5"), (" 0,125 ", "0.125"), ("1.1250", "1.125"),
         ("85%", "0.85"), ("2,5 %", "0.025"), ("2\u00a0%", "0.02"), ("\u22120,3", "-0.3"), ("+1", "1"),
         ("1e-3", "0.001"), ("1.234,5", "1234.5"), ("1,234.5", "1234.5"), ("1,000,000", "1000000"),
         ("1\u202f000", "1000"), ("1'000", "1000"), ("\uff10\uff0e\uff18", "0.8"), ("\u200b7", "7"),
@@ -39,7 +39,7 @@ def test_unreadable_number_is_rejected(typed):
 @pytest.mark.parametrize("decimals", [True, False])
 @pytest.mark.parametrize(
     ("typed", "advice"),
-    [("1,500", "1500 or 1.5"), ("1.000", "1000 or 1"), ("12,345", "12345 or 12.345")],
+    [("1,500", "1500 or 1.5"), ("1.000", "1000 or 1"), ("12.345", "12345 or 12.3450")],
 )
 def test_ambiguous_separator_is_rejected(typed, advice, decimals):
     with pytest.raises(forms.ValidationError, match=f"is ambiguous. Enter {advice}"):

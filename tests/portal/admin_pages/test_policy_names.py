@@ -6,6 +6,7 @@ import json
 import pytest
 
 from catalog.actions.create_team import create_team
+from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
@@ -55,6 +56,12 @@ def builds(policy, payments):
         ("gates:0", "applies_to_artifacts", "api; worker", '["api", "worker"]'),
         ("gates:2", "licenses_deny", "AGPL-3.0 GPL-3.0", '["AGPL-3.0", "GPL-3.0"]'),
         ("gates:2", "licenses_deny", "Apache License 2.0", '["Apache License 2.0"]'),
+        (
+            "gates:2",
+            "licenses_deny",
+            "Apache License, Version 2.0",
+            '["Apache License Version 2.0"]',
+        ),
         ("gates:1", "limit_0", "80,5%", "line_percent >= 80.5"),
     ],
 )
@@ -76,6 +83,9 @@ def test_typed_value_is_stored_as_meant(editor, key, field, typed, stored):
         ("approvals:0", "teams", "@acme/dba", "Did you mean dba?"),
         ("gates:0", "applies_to_artifacts", "ghcr.example/shop/api:1.0", "such as api"),
         ("gates:2", "licenses_deny", "SSLP-1.0", "Did you mean SSPL-1.0?"),
+        ("approvals:0", "when_paths", "docs/My Notes/, *.sql", "put it in quotes"),
+        ("approvals:0", "when_paths", "/migrations/ dba@example.com", "Did you mean /migrations/?"),
+        ("gates:1", "limit_0", "0,85", "Enter 85%, or 0.85% if"),
         ("gates:1", "limit_0", "-5", "Enter 0 or more"),
         ("gates:1", "limit_0", "800", "Enter 100 or less"),
     ],
@@ -119,6 +129,8 @@ def test_metric_shows_its_latest_value_and_scale(editor, builds):
     assert "bleu is not between 0 and 1" in submit("save", "bleu")
     assert "accuracy is between 0 and 1" in submit("save", "accuracy", "85")
     assert "accuracy is never negative" in submit("save", "accuracy", "-0,85")
+    tolerance = editor.submit(document, "gates:0", compare_metrics_0_min_absolute_change="2")
+    assert "Enter a difference such as 0.02" in text_of(tolerance)
 
 
 @pytest.mark.parametrize(("typed", "error"), [("85%", "not between 0 and 1"), ("-1", "0 or more")])
@@ -189,3 +201,37 @@ def test_draft_that_was_replaced_is_not_published_unseen(editor, policy):
     page = editor.client.post("/policies/standard/versions/2/publish/", fields)
     draft.refresh_from_db()
     assert page.status_code == 409 and draft.state == "draft"
+
+
+def test_title_follows_the_limit_that_it_states(editor):
+    document = policy_document(gates=[COVERAGE | {"title": "Line coverage is at least 80%"}])
+    [gate] = editor.edit(document, "gates:0", limit_0="50")["gates"]
+    assert gate["title"] == "Line coverage is at least 50%"
+
+
+@pytest.mark.parametrize("field", ["sbom:licences:deny", "bot_paths"])
+def test_saving_does_not_drop_input_in_the_side_panel(editor, field):
+    unchanged = {"coverage:coverage:percent": "80", "sbom:licences:deny": "AGPL-*, SSPL-1.0"}
+    document = policy_document(gates=[{"name": "review", "code_review": {}}])
+    page = editor.post(document, **unchanged | {field: "GPL-3.0"})
+    assert page.status_code == 422 and "in the side panel" in page.text
+    assert 'value="GPL-3.0"' in page.text
+    assert editor.post(document, **unchanged).status_code == 302
+
+
+def test_policy_choice_does_not_replace_a_newer_activation(editor, payments):
+    url = "/projects/payments/environments/production/policy/"
+    mine, theirs = (factories.policy(name, DOCUMENT) for name in ("mine", "theirs"))
+    choice = get_form_values(editor.client.get(url).context["form"], policy_version=mine.pk)
+    wizard = "/projects/payments/set-up/"
+    [form] = [
+        row["form"]
+        for row in editor.client.get(wizard).context["steps"]
+        if row["step"].name == "policy"
+    ]
+    activate_policy(payments.environments.get(name="production"), theirs, by=factories.admin())
+    for page in (
+        editor.client.post(url, choice),
+        editor.client.post(f"{wizard}policy/", get_form_values(form)),
+    ):
+        assert page.status_code == 422 and "after you opened this form" in page.text

@@ -104,7 +104,7 @@ def test_preset_rules_can_be_removed_and_added_back(editor, name):
         ),
         (
             "fairness",
-            {"fairness_attributes": "region, age band"},
+            {"fairness_attributes": 'region, "age band"'},
             {
                 "fairness": {
                     "preset": "four-fifths",

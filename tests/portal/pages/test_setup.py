@@ -443,7 +443,7 @@ def test_invalid_workload_can_be_corrected_and_the_script_names_the_image(set_up
     set_up_as_owner("environments")
     assert (
         set_up_as_owner(
-            "pipeline", use_token="on", image="shop", workload="Not Valid/app"
+            "pipeline", use_token="on", image="shop", workload="Not_Valid/app"
         ).status_code
         >= 400
     )

@@ -60,6 +60,26 @@ def test_other_spellings_deny_the_license(denied, declared):
         ("GPL-2.0-only WITH Classpath-exception-2.0", [], ["GPL-2.0"], "DENIED"),
         ("GPL-2.0-only", ["GPL-2.0 WITH Classpath-exception-2.0"], [], "DENIED"),
         ("GPL-2.0-with-classpath-exception", [], ["GPL-*"], "DENIED"),
+        ("GPL-2.0-with-classpath-exception", [], ["GPL-2.0"], "DENIED"),
+        (
+            "GPL-2.0-only WITH Classpath-exception-2.0",
+            [],
+            ["GPL-2.0-with-classpath-exception"],
+            "DENIED",
+        ),
+        (
+            "GPL-2.0-with-classpath-exception",
+            ["GPL-2.0 WITH Classpath-exception-2.0"],
+            ["GPL-*"],
+            "ALLOWED",
+        ),
+        ("GPL-2.0-only WITH Classpath-exception-2.0", [], ["Classpath-exception-2.0"], "DENIED"),
+        ("GPL", [], ["GPL-2.0", "GPL-3.0"], "UNKNOWN"),
+        ("MIT AND GPL", [], ["GPL-*"], "DENIED"),
+        ("GPL-3.0-only", [], ["GPLv2+"], "DENIED"),
+        ("GPL-1.0-only", [], ["GPL-2.0+"], "ALLOWED"),
+        ("AGPL-3.0", [], ["AGPL-3.0+"], "DENIED"),
+        ("GPL-3.0-only", ["GPL-3.0-only"], ["GPL-3.0-only"], "DENIED"),
         ("Proprietary", ["LicenseRef-Proprietary"], [], "ALLOWED"),
         ("Acme EULA", ["Acme EULA"], [], "ALLOWED"),
     ],
@@ -72,6 +92,7 @@ def test_precedence(declared, allow, deny, verdict):
     ("name", "advice"),
     [
         ("APGL", "Did you mean "),
+        ("GPL-2.0-only WITH Clsspath", "not an SPDX exception"),
         ("MPL", "Did you mean MPL-*?"),
         ("Acme EULA", "LicenseRef-Acme-EULA"),
     ],
@@ -81,6 +102,14 @@ def test_unknown_license_is_a_mistake_with_a_suggestion(name, advice):
     assert row.is_mistake and advice in row.problem
 
 
-def test_exemption_with_a_version_is_a_mistake():
-    [warning] = check(**{"except": ["pkg:npm/pdf@1.0", "pkg:npm/%40acme/ui"]}).warnings
-    assert warning.endswith("Enter pkg:npm/pdf.")
+@pytest.mark.parametrize(
+    ("package", "advice"),
+    [
+        ("pkg:npm/pdf@1.0", "Enter pkg:npm/pdf."),
+        ("pkg:npm/@acme/ui", "%40acme/ui"),
+        ("pkg:npm/*", "wildcard"),
+    ],
+)
+def test_exemption_that_cannot_match_is_a_mistake(package, advice):
+    [warning] = check(**{"except": [package, "@acme/ui", "pkg:npm/%40acme/ui"]}).warnings
+    assert advice in warning
