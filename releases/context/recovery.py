@@ -7,7 +7,7 @@ from django.db.models import Q
 from catalog.models import Membership
 from releases.context.fact import FactGroup, fact
 from releases.history.recent_states import find_last_run
-from releases.models import Waiver
+from releases.models import AttemptOutcome, StateItem, Waiver
 from releases.states import OPEN_STATES
 
 
@@ -29,6 +29,26 @@ class RecoveryFacts(FactGroup):
         if change.past.restoration is None:
             return None
         return find_last_run(change.past.restoration, change.change_request.commit, now=change.at)
+
+    @fact
+    def past_exclusions(self) -> list[tuple[int, str, list[str]]]:
+        """The artifact ID, digest and exclusions of each label of its content that was deployed here.
+
+        Failed and report-only deployments do not count.
+        """
+        change = self._change
+        items = StateItem.objects.filter(
+            environment=change.environment,
+            version__digest__in=[version.digest for version in change.versions],
+            is_applied=True,
+            state__outcome=AttemptOutcome.SUCCEEDED,
+            state__change_request__report_only=False,
+        )
+        if change.deployment_id:
+            items = items.filter(state__deployment_id__lt=change.deployment_id)
+        return list(
+            items.values_list("artifact", "version__digest", "version__excluded_paths").distinct()
+        )
 
     @fact
     def requester_roles(self) -> set[str]:

@@ -72,15 +72,23 @@ def test_emergency_change_needs_an_approver():
     assert_needs_second_person(team, team.request(build(team, "*.php"), **fields))
 
 
-def test_rollback_to_wider_exclusions_needs_an_approver():
+def test_rollback_to_exclusions_that_ran_here_needs_no_approver():
     team = SnapshotTeam(rollback={"approvals": []})
     team.ship(team.request(build(team, "*.php")))
     team.ship(team.request(build(team, digest=factories.digest("next"))))
 
     request = roll_back(team.production, reason="Errors.", by=team.ben)
 
-    assert_needs_second_person(team, request)
+    assert (request.state, "wider_exclusions" in list_risks(request)) == ("queued", False)
     team.ship(request)
+
+
+def test_exclusions_of_a_failed_deployment_did_not_run():
+    team = SnapshotTeam(rollback={"approvals": []})
+    team.ship(team.request(build(team)))
+    team.fail(label := build(team, "*.php"))
+    team.ship(team.request(build(team, digest=factories.digest("next"))))
+    assert_needs_second_person(team, team.request(label, kind="rollback", reason="Errors."))
 
 
 @pytest.mark.parametrize("is_by_ci", [True, False])

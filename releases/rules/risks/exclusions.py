@@ -3,7 +3,9 @@
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
 
+from catalog.models import ArtifactVersion
 from releases.context.change import ChangeContext
+from releases.models import ChangeKind
 from releases.policy.document.conditions import RuleCondition
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
@@ -19,6 +21,9 @@ def find_wider_exclusions(context: ChangeContext) -> Iterator[Reason]:
             for pattern in row.version.excluded_paths
         ]
         added = [row for row in step.to.excluded_paths if not _is_covered(row, approved)]
+        if added and context.kind == ChangeKind.ROLLBACK:
+            accepted = _list_accepted_patterns(context, step.to)
+            added = [row for row in added if not _is_covered(row, accepted)]
         if not added:
             continue
         artifact = step.to.artifact
@@ -30,6 +35,16 @@ def find_wider_exclusions(context: ChangeContext) -> Iterator[Reason]:
             RiskFinding.of(Risk.WIDER_EXCLUSIONS, artifact.pk, row, label=f"exclusion of {row}")
             for row in added
         )
+
+
+def _list_accepted_patterns(context: ChangeContext, version: ArtifactVersion) -> list[str]:
+    """Return the exclusions with which this content has run here. The same risk is accepted once."""
+    return [
+        pattern
+        for artifact, digest, patterns in context.recovery.past_exclusions
+        if (artifact, digest) == (version.artifact_id, version.digest)
+        for pattern in patterns
+    ]
 
 
 def _is_covered(pattern: str, earlier: Sequence[str]) -> bool:
