@@ -150,6 +150,10 @@ class DeploymentEvent(EventName):
         "deployments.source_changed",
         "{actor} set the interval of the source {source} in {object} to {seconds} seconds.",
     )
+    SOURCE_EXCLUDED_PATHS = (
+        "deployments.source_excluded_paths",
+        "{actor} started leaving {patterns} out of the snapshots from the source {source} in {object}.",
+    )
     SOURCE_OVERDUE = (
         "deployments.source_overdue",
         "A source of {object} missed its report at {due_at}.",

@@ -63,6 +63,7 @@ def report_snapshot(
     source: str,
     items: Sequence[ReportedItem],
     interval_seconds: int = DEFAULT_INTERVAL_SECONDS,
+    exclude: Sequence[str] = (),
     dry_run: bool = False,
     by: User,
 ) -> RecordedReport:
@@ -71,6 +72,7 @@ def report_snapshot(
     Args:
         interval_seconds: applies only to a new source, as far as it needs no review. See
             ``set_source_interval``.
+        exclude: the patterns that the host has left out of its folders.
         dry_run: return the same result, but roll everything back.
 
     Raises:
@@ -95,7 +97,7 @@ def report_snapshot(
     comparisons = {image.place: item.comparison for image, item in found if item.comparison}
     detected = compare_report(row, approved, rollouts, allowed_before, changed_after)
     detected = list(add_differing_files(detected, comparisons))
-    _save_source(row, by)
+    _save_source(row, sorted(set(exclude)), by)
     update_findings(row, approved, detected)
     why_not = combine_reports(environment)
     report = RecordedReport(row, why_not, _list_differences(row, detected), explain_unverified(row))
@@ -103,7 +105,7 @@ def report_snapshot(
     return report
 
 
-def _save_source(source: SnapshotSource, by: User) -> None:
+def _save_source(source: SnapshotSource, patterns: list[str], by: User) -> None:
     if not source.pk:
         record(
             DeploymentEvent.SOURCE_ADDED,
@@ -112,6 +114,15 @@ def _save_source(source: SnapshotSource, by: User) -> None:
             source=source.name,
             seconds=source.interval_seconds,
         )
+    if added := [row for row in patterns if row not in source.excluded_patterns]:
+        record(
+            DeploymentEvent.SOURCE_EXCLUDED_PATHS,
+            subject=source.environment,
+            by=by,
+            source=source.name,
+            patterns=", ".join(added)[:4000],
+        )
+    source.excluded_patterns = patterns
     source.is_confirmed = not by.confirmation_ids
     source.save()
 

@@ -26,6 +26,11 @@ class SnapshotSourceSerializer(serializers.Serializer[Any]):
     artifacts = serializers.ListField(
         child=serializers.CharField(), help_text="The artifacts that it has to report."
     )
+    exclude = serializers.ListField(
+        source="excluded_patterns",
+        child=serializers.CharField(),
+        help_text="The patterns that the host left out of its last report.",
+    )
     retired_at = serializers.DateTimeField(allow_null=True)
 
 

@@ -30,6 +30,7 @@ from deployments.sources.attribution import FolderComparison, ReportedItem
 MAX_REPORTED_ITEMS: Final = 1000
 MAX_REPORTED_FILES: Final = 10_000
 MAX_DIFFERING_FILES: Final = 50
+MAX_EXCLUDED_PATTERNS: Final = 200
 
 
 class ImageThenSerializer(SeenImageSerializer):
@@ -105,6 +106,13 @@ class ReportedArtifactSerializer(ReportedFileSerializer):
         help_text="Why the digest is missing, or covers only a part of the folder. The item is then not "
         "verified.",
     )
+    download_metadata = StrictCharField(
+        max_length=300,
+        required=False,
+        trim_whitespace=False,
+        help_text="A file that the folder's digest omits because model downloaders add it. Any other "
+        "artifact is then not verified.",
+    )
     comparison = FolderComparisonSerializer(required=False)
     other_digests = serializers.ListField(
         child=StrictCharField(validators=[DIGEST]),
@@ -138,6 +146,12 @@ class SnapshotReportSerializer(StrictSerializer):
         help_text="The longest time between its reports. Defaults to its current interval, or to 3600.",
     )
     artifacts = serializers.ListField(child=ReportedArtifactSerializer())
+    exclude = BoundedListField(
+        child=StrictCharField(max_length=200, trim_whitespace=False),
+        required=False,
+        max_length=MAX_EXCLUDED_PATTERNS,
+        help_text="The patterns that the host has left out of its folders. The live state shows them.",
+    )
     dry_run = serializers.BooleanField(default=False, help_text="Only return the differences.")
 
     def to_internal_value(self, data: Any) -> Any:

@@ -20,4 +20,14 @@ class Migration(migrations.Migration):
             name='unverified',
             field=models.JSONField(blank=True, db_default={}, default=dict),
         ),
+        migrations.AddField(
+            model_name='snapshotsource',
+            name='excluded_patterns',
+            field=models.JSONField(blank=True, db_default=[], default=list),
+        ),
+        migrations.AddField(
+            model_name='snapshotsource',
+            name='was_replaced',
+            field=models.BooleanField(db_default=False, default=False),
+        ),
     ]

@@ -50,8 +50,12 @@ class SnapshotSource(models.Model):
     unverified = models.JSONField(default=dict, db_default={}, blank=True)
     """Why items of the last report could not be verified, by their name in ``images``."""
     platform_candidates = models.JSONField(default=dict, db_default={}, blank=True)
-    """By artifact, the digests that may be its platforms. See ``deployments.sources.platforms``."""
+    """By artifact, the digests that may be its platforms, each with the deployment when it appeared."""
+    excluded_patterns = models.JSONField(default=list, db_default=[], blank=True)
+    """What the host left out of the last report's folders, with ``snapshot --exclude``."""
     retired_at = models.DateTimeField(null=True, blank=True)
+    was_replaced = models.BooleanField(default=False, db_default=False)
+    """Whether it was retired without a person."""
 
     objects = SnapshotSourceQuerySet.as_manager()
 

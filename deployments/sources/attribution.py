@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from urllib.parse import unquote
 
 from catalog.artifacts.identity import has_any_digest
-from catalog.models import Artifact, ArtifactVersion
+from catalog.models import Artifact, ArtifactKind, ArtifactVersion
 from deployments.findings.sidecars import KNOWN_SIDECARS, is_in_repositories
 from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.models.snapshot_source import SnapshotSource
@@ -38,6 +38,8 @@ class ReportedItem(NamedTuple):
     error: str = ""
     """Why the digest is missing, or covers only a part of the folder."""
     comparison: FolderComparison | None = None
+    download_metadata: str = ""
+    """A file that the digest of the folder omits, because model downloaders add it."""
 
     @property
     def repository(self) -> str:
@@ -67,6 +69,7 @@ class Attribution:
         self.source, self.items, self.approved, self.sidecars = source, items, approved, sidecars
         artifacts = Artifact.objects.filter(project=source.environment.project_id)
         self.names = {name: row.name for row in artifacts for name in (row.display_name, row.name)}
+        self.models = {row.name for row in artifacts if row.kind == ArtifactKind.MODEL}
         digests = {row.digest for item in items for row in (item, *item.files)}
         versions = ArtifactVersion.objects.filter(has_any_digest(digests), artifact__in=artifacts)
         self.registered: dict[str, set[str]] = defaultdict(set)
@@ -98,7 +101,20 @@ class Attribution:
         ]
         if len(missing) == len(unnamed) == 1:
             unnamed[0].extend(missing)
-        return [(image, item) for item, names in found for image in self._describe(item, names)]
+        return [
+            (image, self._check_metadata(item, [image.container]))
+            for item, names in found
+            for image in self._describe(item, names)
+        ]
+
+    def _check_metadata(self, item: ReportedItem, names: Collection[str]) -> ReportedItem:
+        """Outside a model's folder, the paths of download metadata could hide any file."""
+        if item.error or not item.download_metadata or not self.models.isdisjoint(names):
+            return item
+        return item._replace(
+            error=f"{item.download_metadata} is not part of a folder's digest, and only a model is "
+            "expected to have it. Remove it, or leave it out with --exclude."
+        )
 
     def _expand_folders(self) -> Iterator[ReportedItem]:
         """A folder that contains artifacts stands for its files, unless it is a version itself."""
@@ -107,8 +123,9 @@ class Attribution:
                 yield item
                 continue
             yield from item.files
-            if item.error:
-                yield ReportedItem(uri=item.uri, error=item.error)
+            names = [name for file in item.files for name in self._find_artifacts(file)]
+            if error := self._check_metadata(item, names).error:
+                yield ReportedItem(uri=item.uri, error=error)
 
     def _find_artifacts(self, item: ReportedItem) -> list[str]:
         """Several artifacts can have the same digest."""

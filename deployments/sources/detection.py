@@ -20,6 +20,7 @@ from deployments.live_state.deployed_state import DeployedArtifact
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.objects import ObservedImage, ReportedKind, format_location
 from deployments.sources.attribution import FolderComparison, get_reported_images, group_digests
+from deployments.sources.platforms import get_platform_digest
 from deployments.sources.rollouts import get_expected_digests
 from models_registry.models import Finding
 
@@ -98,8 +99,22 @@ def update_findings(
         checked &= Q(kind=not_running.KIND.name)  # the command that lists the items may have failed
     unknown = {image.place for image in get_reported_images(source) if image.is_unverified}
     if unknown := unknown - {problem.location for _, problem in detected}:
-        checked &= ~Q(place__in=unknown) | Q(facts__has_key="is_there")
+        is_gone = Q(pk__in=_find_reverted(source, unknown))
+        checked &= ~Q(place__in=unknown) | Q(facts__has_key="is_there") | is_gone
     sync_source_findings(source.environment, approved, detected, checked)
+
+
+def _find_reverted(source: SnapshotSource, places: Collection[str]) -> list[int]:
+    """Return the findings whose digests are gone. A possible platform is unverified, but has a digest."""
+    digests = defaultdict(set)
+    for image in get_reported_images(source):
+        digests[image.place].add(image.digest or get_platform_digest(source, image))
+    findings = get_source_findings(source).filter(place__in=places, facts__has_key="digests")
+    return [
+        pk
+        for pk, place, facts in findings.values_list("pk", "place", "facts")
+        if digests[place].isdisjoint({"", *facts["digests"]})
+    ]
 
 
 def _attribute(

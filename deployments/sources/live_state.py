@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Final
 
 from django.utils import timezone
 
@@ -18,11 +17,9 @@ from deployments.models import Deployment, Target
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.snapshots import take_snapshot
 from deployments.sources.attribution import get_reported_images, group_digests
-from deployments.sources.pool import SourcePool, record_retirement
+from deployments.sources.pool import SourcePool, record_replacement
 from deployments.sources.unverified import explain_unverified
 from deployments.sources.verification import record_verification
-
-_REPLACED_REASON: Final = "It stopped reporting, and other sources report its artifacts."
 
 
 def combine_reports(environment: Environment) -> str:
@@ -40,12 +37,17 @@ def combine_reports(environment: Environment) -> str:
     approved = state.by_artifact
     deployments = Deployment.objects.in_bulk({run.deployment_id for run in approved.values()})
     matching = {source: _update_artifacts(source, approved, deployments) for source in active}
-    pool = SourcePool(environment, active)
+    by_artifact = {name: deployments[run.deployment_id] for name, run in approved.items()}
+    pool = SourcePool(environment, active, by_artifact)
     for source in filter(pool.is_replaced, active):
-        record_retirement(source, reason=_REPLACED_REASON, by=get_system_user())
+        record_replacement(source)
         del matching[source]
     # A source whose artifacts were all retired may stop reporting.
-    sources = [row for row in matching if row.artifacts or not row.is_overdue] or list(matching)
+    sources = [
+        row
+        for row in matching
+        if row.artifacts or pool.has_unverified_items(row) or not row.is_overdue
+    ] or list(matching)
     needed = [source for source in sources if not pool.has_successor(source)] or sources
     since = min((source.due_at for source in needed if source.is_overdue), default=None)
     why_not = _explain_gap(sources, pool, approved)

@@ -6,12 +6,14 @@ Buildx pushes an index even for one platform, to attach its provenance
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
+from operator import itemgetter
 from typing import Final
 
 from django.db.models import QuerySet
 
 from catalog.models import ArtifactKind, ArtifactVersion, ImageCheck, ImageCheckResult
 from deployments.live_state.deployed_state import DeployedArtifact
+from deployments.models import Deployment
 from deployments.models.snapshot_source import SnapshotSource
 from deployments.observation.objects import ObservedImage
 from deployments.sources.attribution import get_repository, is_same_repository
@@ -55,9 +57,30 @@ def find_possible_platforms(
     return possible
 
 
+def get_platform_digest(source: SnapshotSource, image: ObservedImage) -> str:
+    """Return the digest of an item in the source's last report, if it is a possible platform."""
+    digest = image.image.partition("@")[2]
+    is_candidate = digest in source.platform_candidates.get(image.container, ())
+    return digest if image.is_unverified and is_candidate else ""
+
+
+def list_earlier_platforms(
+    sources: Sequence[SnapshotSource], deployments: Mapping[str, Deployment]
+) -> set[tuple[str, str]]:
+    """Return each artifact and possible platform that was reported before its last deployment."""
+    return {
+        (name, digest)
+        for source in sources
+        for name, candidates in source.platform_candidates.items()
+        for digest, deployment in candidates.items()
+        if name in deployments and deployment != deployments[name].pk
+    }
+
+
 def _find_matched_artifacts(source: SnapshotSource) -> set[str]:
-    """Where hosts have reported a registered digest, another digest is a change."""
-    rows = source.environment.snapshot_sources.active().values_list("artifacts", flat=True)
+    """Where this host has reported a registered digest, even before a retirement, another is a change."""
+    own = source.environment.snapshot_sources.filter(name=source.name)
+    rows = own.values_list("artifacts", flat=True)
     return {name for artifacts in rows for name, deployment in artifacts.items() if deployment}
 
 
@@ -76,11 +99,9 @@ def _update_candidates(
     is_rolling: bool,
 ) -> list[str]:
     """A platform's digest changes only with a deployment, so any other new digest is a change."""
-    stored = source.platform_candidates.get(artifact, {"deployment": None, "digests": []})
-    added = sorted(set(digests).difference(stored["digests"]))
-    if added and (is_rolling or stored["deployment"] != deployment):
-        stored = source.platform_candidates[artifact] = {
-            "deployment": deployment,
-            "digests": [*stored["digests"], *added][-_MAX_CANDIDATES:],
-        }
-    return list(stored["digests"])
+    stored: dict[str, int] = source.platform_candidates.get(artifact, {})
+    added = sorted(set(digests).difference(stored))
+    if added and (is_rolling or deployment not in stored.values()):
+        rows = [*sorted(stored.items(), key=itemgetter(1)), *((row, deployment) for row in added)]
+        stored = source.platform_candidates[artifact] = dict(rows[-_MAX_CANDIDATES:])
+    return list(stored)

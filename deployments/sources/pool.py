@@ -1,29 +1,47 @@
-"""Hosts that report the same artifacts stand in for each other, so that a pool can replace them."""
+"""Hosts that report the same artifacts stand in for each other, so that a pool can replace them.
 
-from collections.abc import Iterable, Sequence
+Stopping a host's job must not hide a difference, or an item that could not be verified.
+"""
 
-from django.db.models import Q
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
+from typing import Any, Final
+
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.models import Environment, User
+from catalog.models import Environment, User, get_system_user
 from catalog.protection.review import cancel_proposals
 from deployments.audit_events import DeploymentEvent
-from deployments.findings.kinds import not_running
-from deployments.findings.leftovers import LEFT_BY
+from deployments.findings.leftovers import LEFT_BY, ROLLOUT_PERIOD
 from deployments.findings.transitions import close_finding
+from deployments.models import Deployment
 from deployments.models.snapshot_source import RETIRE_ACTION, SET_INTERVAL_ACTION, SnapshotSource
-from deployments.sources.attribution import group_digests
+from deployments.observation.objects import ObservedImage, ReportedKind
+from deployments.sources.attribution import get_reported_images, group_digests
 from deployments.sources.detection import get_source_findings
+from deployments.sources.platforms import get_platform_digest, list_earlier_platforms
 from models_registry.models import Finding
+
+_REPLACED_REASON: Final = "It stopped reporting, and other sources report its artifacts."
 
 
 class SourcePool:
     """The active sources of an environment."""
 
-    def __init__(self, environment: Environment, sources: Sequence[SnapshotSource]) -> None:
-        self._reported = {row: group_digests(row).keys() for row in sources if row.images}
-        self._drifted = _find_drifted_sources(environment) if len(sources) > 1 else set()
+    def __init__(
+        self,
+        environment: Environment,
+        sources: Sequence[SnapshotSource],
+        deployments: Mapping[str, Deployment],
+    ) -> None:
+        """``deployments`` has the last successful one of each deployed artifact."""
+        self._deployments = deployments
+        self._findings = _load_finding_facts(environment) if len(sources) > 1 else {}
+        self._earlier_platforms = list_earlier_platforms(sources, deployments)
+        self._unverified = {row: self._list_unverified(row) for row in sources}
+        self._reported = {row: self._list_undisputed(row) for row in sources if row.images}
 
     def has_successor(self, source: SnapshotSource) -> bool:
         """Return whether others have reported its artifacts since its last report."""
@@ -39,36 +57,92 @@ class SourcePool:
         others = (row for row in self._reported if row != source and not row.is_overdue)
         return self._is_covered(source, others)
 
+    def has_unverified_items(self, source: SnapshotSource) -> bool:
+        return bool(self._unverified[source])
+
+    def _list_unverified(self, source: SnapshotSource) -> list[ObservedImage]:
+        images = (image for image in get_reported_images(source) if image.is_unverified)
+        return [
+            image
+            for image in images
+            if image.workload_kind == ReportedKind.OTHER or image.container in self._deployments
+        ]
+
+    def _list_undisputed(self, source: SnapshotSource) -> set[str]:
+        """Return the artifacts that it reports without a finding."""
+        disputed = {facts.get("artifact") for facts in self._findings.get(source.name, ())}
+        return {name for name in group_digests(source) if name not in disputed}
+
     def _list_later(self, source: SnapshotSource) -> Iterable[SnapshotSource]:
         return (row for row in self._reported if row.reported_at > source.reported_at)
 
     def _is_covered(self, source: SnapshotSource, others: Iterable[SnapshotSource]) -> bool:
-        """Nothing stands in for a source with drift, because stopping its job would then hide that."""
-        if source.name in self._drifted:
+        """Return whether nothing would be lost without the source.
+
+        The others must verify what it has verified, and report each of its unverified items too.
+        """
+        if self._has_difference(source):
             return False
         missing = set(source.artifacts)
+        verified = {name for name, deployment in source.artifacts.items() if deployment}
+        doubts = {
+            (image.container, image.image)
+            for image in self._unverified[source]
+            if not self._is_outdated(source, image)
+        }
         for other in others:
-            missing.difference_update(self._reported[other])
-            if not missing:
+            unverified = {(image.container, image.image) for image in self._unverified[other]}
+            missing -= self._reported[other] - (verified & {name for name, _ in unverified})
+            doubts -= unverified
+            if not (missing or doubts):
                 return True
         return False
 
+    def _has_difference(self, source: SnapshotSource) -> bool:
+        """A stopped container is none, nor is a failed deployment's version that a later one replaced."""
+        return not all(
+            facts.get("is_there")
+            or (
+                LEFT_BY in facts and self._was_deployed_after(facts["artifact"], source.reported_at)
+            )
+            for facts in self._findings.get(source.name, ())
+        )
 
-def _find_drifted_sources(environment: Environment) -> set[str]:
-    """A stopped container or a version that a deployment left is not drift, but a removed file is."""
+    def _is_outdated(self, source: SnapshotSource, image: ObservedImage) -> bool:
+        """Return whether the item is from before a rollout, during or before which its host went silent."""
+        if image.workload_kind != ReportedKind.ARTIFACT:
+            return False
+        at = source.reported_at
+        if (image.container, get_platform_digest(source, image)) in self._earlier_platforms:
+            at -= ROLLOUT_PERIOD
+        return self._was_deployed_after(image.container, at)
+
+    def _was_deployed_after(self, artifact: str, at: datetime) -> bool:
+        deployment = self._deployments.get(artifact)
+        return bool(deployment and deployment.finished_at and deployment.finished_at > at)
+
+
+def _load_finding_facts(environment: Environment) -> dict[str, list[dict[str, Any]]]:
+    """Return the facts of the unresolved findings, by the name of their source."""
     findings = Finding.objects.unsettled().filter(
-        ~Q(kind=not_running.KIND.name) | Q(facts__contains={"is_there": False}),
-        environment=environment,
-        facts__has_key="snapshot_source",
+        environment=environment, facts__has_key="snapshot_source"
     )
-    findings = findings.exclude(facts__has_key=LEFT_BY)
-    return set(findings.values_list("facts__snapshot_source", flat=True))
+    by_source = defaultdict(list)
+    for facts in findings.values_list("facts", flat=True):
+        by_source[facts["snapshot_source"]].append(facts)
+    return by_source
+
+
+def record_replacement(source: SnapshotSource) -> None:
+    """Retire the source without a person."""
+    source.was_replaced = True
+    record_retirement(source, reason=_REPLACED_REASON, by=get_system_user())
 
 
 def record_retirement(source: SnapshotSource, *, reason: str, by: User) -> str:
     """Retire the source of a locked environment, and close its findings. Return their closing comment."""
     source.retired_at = timezone.now()
-    source.save(update_fields=["retired_at"])
+    source.save(update_fields=["retired_at", "was_replaced"])
     record(
         DeploymentEvent.SOURCE_RETIRED,
         subject=source.environment,

@@ -28,6 +28,7 @@ from deployments.models import Deployment, DeploymentState
 from deployments.observation.artifact_rows import build_artifact_rows
 from deployments.observation.display import get_live_states
 from deployments.observation.location import accepts_snapshots, is_observed
+from deployments.sources.coverage import load_coverage_notes
 from deployments.status.health import assess_health, find_restrictions
 from deployments.status.live_status import get_live_status, with_live_status
 from deployments.status.notices import (
@@ -206,10 +207,15 @@ class EnvironmentPage(BaseTargetPage):
             get_live_states([environment.pk])[environment.pk] if is_observed(self.target) else None
         )
         rows = list(build_artifact_rows(state, live_state, health.drifted))
-        fingerprint = (live_state, rows, state.number, health.badge, health.issues, health.notes)
+        coverage = (
+            load_coverage_notes(environment) if live_state and live_state.is_reported else None
+        )
+        status = (health.badge, health.issues, health.notes)
+        fingerprint = (live_state, rows, coverage, state.number, status)
         return {
             "seen": live_state,
             "artifacts": rows,
+            "coverage": coverage,
             "seen_version": f"{crc32(repr(fingerprint).encode()):08x}",
             "health": health,
         }

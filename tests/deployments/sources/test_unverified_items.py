@@ -101,7 +101,7 @@ def test_platform_changes_only_with_a_deployment(team, wait):
 
 
 @pytest.mark.parametrize(
-    "case", ["registered", "other repository", "other host", "known platforms"]
+    "case", ["registered", "other repository", "matched before", "known platforms"]
 )
 def test_digest_that_cannot_be_a_platform_is_drift(team, case):
     platforms = {OTHER_DIGEST: "linux/arm64"} if case == "known platforms" else {}
@@ -111,9 +111,43 @@ def test_digest_that_cannot_be_a_platform_is_drift(team, case):
         item["digest"] = team.build("ben").digest
     elif case == "other repository":
         item["uri"] = "elsewhere.example/api"
-    elif case == "other host":
-        team.report(api, source="web-2")
+    elif case == "matched before":
+        team.report(api)
     team.report(item)
+    assert team.findings == DRIFT
+
+
+def test_one_host_reports_the_index_and_another_a_platform(team):
+    [api] = team.deploy("api")
+    team.report(api, source="vm")
+    assert "Connect the image's registry" in team.report(platform_of(api))["why_not"]
+    assert (team.findings, team.health, count_outside_changes(team)) == ([], "unverified", 0)
+
+
+def test_retirement_does_not_forget_that_a_host_matched(team, wait):
+    [api] = team.deploy("api")
+    team.report(api)
+    wait(minutes=80)
+    team.report(api, source="web-2")
+    team.report(platform_of(api))
+    assert team.findings == DRIFT
+
+
+def test_return_to_the_possible_platform_resolves_drift(team, wait):
+    [api] = team.deploy("api")
+    wait(minutes=20)
+    for name in ("amd64", "changed by hand", "amd64"):
+        team.report(platform_of(api, name))
+    assert (team.findings, team.health, count_outside_changes(team)) == ([], "unverified", 1)
+
+
+def test_deployment_does_not_resolve_a_digest_that_stays(team, wait):
+    [api] = team.deploy("api")
+    wait(minutes=20)
+    team.report(platform_of(api))
+    team.report(changed := platform_of(api, "changed by hand"))
+    team.deploy("api")
+    team.report(changed)
     assert team.findings == DRIFT
 
 
