@@ -1703,6 +1703,14 @@ class FolderReader:
                 content.problems.append(FolderEntry(entry.path, str(error.strerror)))
         return content
 
+    def find_download_metadata(self, exclude: Sequence[str]) -> str:
+        """Return a path that is left out only because downloaders add it, if there is one."""
+        places = (_DOWNLOAD_METADATA_FILE, _DOWNLOAD_METADATA_FOLDER)
+        if not any(os.path.lexists(os.path.join(self.folder, place)) for place in places):
+            return ""
+        paths = (entry.path for entry in self._walk("", exclude, with_metadata=True))
+        return next(filter(self._is_download_metadata, paths), "")
+
     def _hash(self, path: str) -> dict[str, Any]:
         digest, size = hashlib.sha256(), 0
         with open(os.path.join(self.folder, path), "rb") as stream:
@@ -1713,7 +1721,12 @@ class FolderReader:
         return self._hashed[path]
 
     def _walk(
-        self, path: str, exclude: Sequence[str], parents: tuple[Path, ...] = ()
+        self,
+        path: str,
+        exclude: Sequence[str],
+        parents: tuple[Path, ...] = (),
+        *,
+        with_metadata: bool = False,
     ) -> Iterator[FolderEntry]:
         location = Path(self.folder, path)
         try:
@@ -1732,17 +1745,21 @@ class FolderReader:
             yield FolderEntry(path, "It links to a folder that contains it", may_have_content=False)
         else:
             for child in (f"{path}/{name}" if path else name for name in names):
-                if not self._is_left_out(child, exclude):
-                    yield from self._walk(child, exclude, (*parents, real))
+                if self._is_excluded(child, exclude):
+                    continue
+                if with_metadata or not self._is_download_metadata(child):
+                    yield from self._walk(
+                        child, exclude, (*parents, real), with_metadata=with_metadata
+                    )
 
-    def _is_left_out(self, path: str, exclude: Sequence[str]) -> bool:
-        location = os.path.join(self.folder, path)
-        return (
-            (path == _DOWNLOAD_METADATA_FILE and os.path.isfile(location))
-            or path.startswith(_DOWNLOAD_METADATA_FOLDER)
-            or any(Path(location).match(pattern) for pattern in self._ignored)
-            or is_path_excluded(path, exclude)
-        )
+    def _is_download_metadata(self, path: str) -> bool:
+        if path == _DOWNLOAD_METADATA_FILE:
+            return os.path.isfile(os.path.join(self.folder, path))
+        return path.startswith(_DOWNLOAD_METADATA_FOLDER)
+
+    def _is_excluded(self, path: str, exclude: Sequence[str]) -> bool:
+        location = Path(self.folder, path)
+        return any(map(location.match, self._ignored)) or is_path_excluded(path, exclude)
 
 
 def compute_folder_digest(files: Mapping[str, Any]) -> str:
@@ -4000,6 +4017,10 @@ def require_approved_commit(client: ApiClient, request: Mapping[str, Any]) -> No
 # Identifying a local model folder by the digest that the server gives the same files.
 
 _MAX_LISTED_DIFFERENCES = 20
+_WHOLE_FOLDER_ADVICE = (
+    "verify compares the whole folder, including the paths from register --exclude. To apply those "
+    "exclusions, use gatehouse snapshot with --dry-run."
+)
 
 
 def identify_model_folder(
@@ -4014,7 +4035,11 @@ def identify_model_folder(
     Raises:
         CommandError: No registered version has these files.
     """
-    if not (local := hash_folder(folder)):
+    try:
+        local = hash_folder(folder)
+    except CommandError as error:
+        raise CommandError(EXIT_USAGE, f"{error.message} {_WHOLE_FOLDER_ADVICE}") from error
+    if not local:
         raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
     digest = compute_folder_digest(local)
     known = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
@@ -4032,11 +4057,7 @@ def identify_model_folder(
         "approved": False,
     }
     if not compared:
-        raise CommandError(
-            EXIT_FAILURE,
-            f"The files in {folder} match no version of {name or 'any model'} in this project. Only "
-            "versions whose files were hashed or pinned can be verified.",
-        )
+        raise CommandError(EXIT_FAILURE, explain_unknown_folder(client, folder, environment, name))
     differences, closest = min(compared, key=lambda pair: len(pair[0]))
     if not differences:
         return str(closest["digest"])
@@ -4047,6 +4068,25 @@ def identify_model_folder(
         EXIT_FAILURE,
         f"The files in {folder} differ from {closest['model']} {closest['version']}, which is "
         f"approved for {environment['name']}. Download that version into an empty folder.",
+    )
+
+
+def explain_unknown_folder(
+    client: ApiClient, folder: str, environment: Mapping[str, Any], name: str | None
+) -> str:
+    """A snapshot can find the folder in sync, because it applies the deployed version's exclusions."""
+    for row in environment["should_run"]:
+        if row["kind"] == "image" or name not in (None, row["artifact"]):
+            continue
+        version = client.get(f"artifact-versions/{row['artifact_version']}/")
+        if patterns := version.get("exclude"):
+            return (
+                f"The files in {folder} do not have the digest of {version['artifact']} "
+                f"{version['version']}, which excludes {', '.join(patterns)}. {_WHOLE_FOLDER_ADVICE}"
+            )
+    return (
+        f"The files in {folder} match no version of {name or 'any artifact'} in this project. A model "
+        "from a registry can be verified only if its files were hashed or pinned."
     )
 
 
@@ -5530,6 +5570,11 @@ class ReleaseFiles:
 
     def prepare(self) -> None:
         """Download the files if requested, and verify them."""
+        if folder := next(filter(os.path.isdir, self.args.verify), None):
+            raise UnverifiedFileError(
+                f"{folder} is a folder, and --verify compares only files. Name the files, or leave "
+                "out --verify and check the deployed folder with gatehouse snapshot."
+            )
         for pattern in self.args.verify if self.args.fetch else ():
             try:
                 for path, item in self._match_items(pattern).items():
@@ -6277,14 +6322,27 @@ def is_indented_repo_digests(text: str) -> bool:
 def is_one_image(line: str, references: list[str]) -> bool:
     """Return whether the line is Docker's ``RepoDigests``.
 
-    As JSON, that looks like a list of containers, but has one image name, no tag and no duplicate.
+    As JSON, that looks like a list of containers, but has one repository, no tag and no duplicate.
     """
     if _REPO_DIGESTS.fullmatch(line):
         return True
     names = {reference.partition("@")[0].rpartition("/")[2] for reference in references}
     is_unique = len(set(references)) == len(references)
     is_list = bool(_INNERMOST_LIST.fullmatch(line))
-    return is_list and is_unique and len(names) == 1 and not set(names.pop()) & set(":=")
+    is_one_name = len(names) == 1 and not set(names.pop()) & set(":=")
+    return is_list and is_unique and is_one_name and not has_unrelated_references(references)
+
+
+def has_unrelated_references(references: list[str]) -> bool:
+    """Return whether they have neither a repository nor a digest in common."""
+    parts = [reference.rpartition("@") for reference in references]
+    return len({part[0] for part in parts}) > 1 and len({part[2] for part in parts}) > 1
+
+
+def merges_repositories(line: str) -> bool:
+    """Docker's ``[a b]`` can name an image's mirrors, but a script could list containers in that way."""
+    is_merged = bool(_REPO_DIGESTS.fullmatch(line)) and len(parse_snapshot_line(line)) == 1
+    return is_merged and has_unrelated_references(line[1:-1].split())
 
 
 # ── snapshot_folders.py ───────────────────────────────────────────────────────────────────────────
@@ -6293,6 +6351,7 @@ def is_one_image(line: str, references: list[str]) -> bool:
 MAX_FOLDER_FILES = 200
 """A larger folder cannot stand for separate artifacts."""
 MAX_DIFFERING_FILES = 50
+MAX_REPORTED_PATTERNS = 200
 
 
 class FolderInspector:
@@ -6301,14 +6360,34 @@ class FolderInspector:
     def __init__(self, client: ApiClient, snapshots_path: str, ignored: Sequence[str]) -> None:
         self._client, self._path, self._ignored = client, f"{snapshots_path}folders/", ignored
         self._responses: dict[bool, list[dict[str, Any]]] = {}
+        self._is_server_current = False
+        """Known once a folder has been read. Gatehouse 0.6.0 rejects the fields that it lacks."""
+
+    def describe_exclusions(self) -> dict[str, list[str]]:
+        """Return the report's field for the host's own patterns, if they applied to a folder."""
+        patterns = [make_printable(pattern, 200) for pattern in self._ignored]
+        if more := patterns[MAX_REPORTED_PATTERNS - 1 :]:
+            patterns[MAX_REPORTED_PATTERNS - 1 :] = [f"({len(more)} more)"]
+        return {"exclude": patterns} if patterns and self._is_server_current else {}
 
     def describe(self, folder: str, name: str) -> dict[str, Any]:
         """Return the item, or nothing for an empty folder."""
         reader = FolderReader(folder, self._ignored)
+        item, version = self._compare(reader, name)
+        metadata = reader.find_download_metadata(version["exclude"] if version else ())
+        if item and metadata and self._is_server_current:
+            item["download_metadata"] = make_printable(metadata, 300)
+        return item
+
+    def _compare(
+        self, reader: FolderReader, name: str
+    ) -> tuple[dict[str, Any], dict[str, Any] | None]:
+        """Return the item, and the version whose exclusions were applied."""
+        folder = reader.folder
         versions = self._list_versions(folder, name, with_files=False)
         match = next((row for row in versions if has_version_files(reader, row)), None)
         if match and match["is_deployed"]:
-            return describe_matching_folder(reader, match)
+            return describe_matching_folder(reader, match), match
         deployed = self._list_versions(folder, name, with_files=True) if versions else []
         compared = [
             (list_folder_changes(reader, row), row)
@@ -6323,7 +6402,7 @@ class FolderInspector:
         if item and closest and changes:
             item["comparison"] = build_comparison(closest["artifact"], changes)
             self._warn_about_ignored_files(folder, changes)
-        return item
+        return item, match or closest
 
     def _list_versions(self, folder: str, name: str, *, with_files: bool) -> list[dict[str, Any]]:
         """Return the versions that the folder may be, the most likely first."""
@@ -6342,6 +6421,7 @@ class FolderInspector:
             if error.problem.get("status") != 404:
                 raise
             return []  # Gatehouse 0.6.0
+        self._is_server_current = True
         return list(response["folders"])
 
     def _warn_about_ignored_files(self, folder: str, changes: Sequence[tuple[str, str]]) -> None:
@@ -6477,11 +6557,14 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
 
     console = client.console
     path = f"{client.project_path}environments/{args.environment}/snapshots/"
-    items, is_complete = collect_items(args, FolderInspector(client, path, args.exclude), console)
-    require_any_digest(items)
+    folders = FolderInspector(client, path, args.exclude)
+    items, is_complete = collect_items(args, folders, console)
+    if args.items and "-" not in args.items:
+        require_any_digest(items)
     shorten_file_lists(items)
     source = args.source or ("ci" if detect_ci().marker or os.environ.get("CI") else gethostname())
     body: dict[str, Any] = {"source": source, "dry_run": args.dry_run, "artifacts": items}
+    body.update(folders.describe_exclusions())
     if args.interval != "":
         body["interval_seconds"] = int(args.interval)
     result = console.result = client.post(path, body, key=None)
@@ -6500,7 +6583,7 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
         console.warn(f"The live state is unknown. {result['why_not']}")
     for message in (*unverified, *result.get("differences", ())):
         console.warn(message)
-    has_failed = unverified and any("error" in item for item in items)
+    has_failed = unverified and any(item.keys() & {"error", "download_metadata"} for item in items)
     return EXIT_SUCCESS if is_complete and not has_failed else EXIT_FAILURE
 
 
@@ -6529,6 +6612,11 @@ def describe_standard_input(console: Console) -> list[dict[str, Any]]:
         console.warn(
             f"Reading the JSON list as {len(items)} containers. If it is the RepoDigests of one "
             "image, print it on one line, as jq -c does."
+        )
+    for line in filter(merges_repositories, map(str.strip, text.splitlines())):
+        console.warn(
+            f"Reading {line!r:.400} as the RepoDigests of one image, so only one of its digests has "
+            "to be approved. If these are separate containers, print each on its own line."
         )
     for line in unreadable:
         console.warn(f"Cannot read {line!r:.200} in standard input.")
@@ -6563,7 +6651,7 @@ def describe_running_path(path: str) -> dict[str, Any]:
 
 
 def require_any_digest(items: list[dict[str, Any]]) -> None:
-    """A list of nothing but tags is a mistake in the job."""
+    """Arguments that are all tags are a usage error. In standard input, they are what a platform knows."""
     if items and not any(
         "digest" in row or row.get("uri", "").startswith("file:") for row in items
     ):

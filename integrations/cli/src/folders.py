@@ -64,6 +64,14 @@ class FolderReader:
                 content.problems.append(FolderEntry(entry.path, str(error.strerror)))
         return content
 
+    def find_download_metadata(self, exclude: Sequence[str]) -> str:
+        """Return a path that is left out only because downloaders add it, if there is one."""
+        places = (_DOWNLOAD_METADATA_FILE, _DOWNLOAD_METADATA_FOLDER)
+        if not any(os.path.lexists(os.path.join(self.folder, place)) for place in places):
+            return ""
+        paths = (entry.path for entry in self._walk("", exclude, with_metadata=True))
+        return next(filter(self._is_download_metadata, paths), "")
+
     def _hash(self, path: str) -> dict[str, Any]:
         digest, size = hashlib.sha256(), 0
         with open(os.path.join(self.folder, path), "rb") as stream:
@@ -74,7 +82,12 @@ class FolderReader:
         return self._hashed[path]
 
     def _walk(
-        self, path: str, exclude: Sequence[str], parents: tuple[Path, ...] = ()
+        self,
+        path: str,
+        exclude: Sequence[str],
+        parents: tuple[Path, ...] = (),
+        *,
+        with_metadata: bool = False,
     ) -> Iterator[FolderEntry]:
         location = Path(self.folder, path)
         try:
@@ -93,17 +106,21 @@ class FolderReader:
             yield FolderEntry(path, "It links to a folder that contains it", may_have_content=False)
         else:
             for child in (f"{path}/{name}" if path else name for name in names):
-                if not self._is_left_out(child, exclude):
-                    yield from self._walk(child, exclude, (*parents, real))
+                if self._is_excluded(child, exclude):
+                    continue
+                if with_metadata or not self._is_download_metadata(child):
+                    yield from self._walk(
+                        child, exclude, (*parents, real), with_metadata=with_metadata
+                    )
 
-    def _is_left_out(self, path: str, exclude: Sequence[str]) -> bool:
-        location = os.path.join(self.folder, path)
-        return (
-            (path == _DOWNLOAD_METADATA_FILE and os.path.isfile(location))
-            or path.startswith(_DOWNLOAD_METADATA_FOLDER)
-            or any(Path(location).match(pattern) for pattern in self._ignored)
-            or is_path_excluded(path, exclude)
-        )
+    def _is_download_metadata(self, path: str) -> bool:
+        if path == _DOWNLOAD_METADATA_FILE:
+            return os.path.isfile(os.path.join(self.folder, path))
+        return path.startswith(_DOWNLOAD_METADATA_FOLDER)
+
+    def _is_excluded(self, path: str, exclude: Sequence[str]) -> bool:
+        location = Path(self.folder, path)
+        return any(map(location.match, self._ignored)) or is_path_excluded(path, exclude)
 
 
 def compute_folder_digest(files: Mapping[str, Any]) -> str:

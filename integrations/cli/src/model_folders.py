@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
-from integrations.cli.src.errors import EXIT_FAILURE, CommandError
+from integrations.cli.src.errors import EXIT_FAILURE, EXIT_USAGE, CommandError
 from integrations.cli.src.folders import compare_files, compute_folder_digest, hash_folder
 
 if TYPE_CHECKING:
@@ -13,6 +13,10 @@ if TYPE_CHECKING:
 
 
 _MAX_LISTED_DIFFERENCES = 20
+_WHOLE_FOLDER_ADVICE = (
+    "verify compares the whole folder, including the paths from register --exclude. To apply those "
+    "exclusions, use gatehouse snapshot with --dry-run."
+)
 
 
 def identify_model_folder(
@@ -27,7 +31,11 @@ def identify_model_folder(
     Raises:
         CommandError: No registered version has these files.
     """
-    if not (local := hash_folder(folder)):
+    try:
+        local = hash_folder(folder)
+    except CommandError as error:
+        raise CommandError(EXIT_USAGE, f"{error.message} {_WHOLE_FOLDER_ADVICE}") from error
+    if not local:
         raise CommandError(EXIT_FAILURE, f"{folder} contains no model files.")
     digest = compute_folder_digest(local)
     known = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
@@ -45,11 +53,7 @@ def identify_model_folder(
         "approved": False,
     }
     if not compared:
-        raise CommandError(
-            EXIT_FAILURE,
-            f"The files in {folder} match no version of {name or 'any model'} in this project. Only "
-            "versions whose files were hashed or pinned can be verified.",
-        )
+        raise CommandError(EXIT_FAILURE, explain_unknown_folder(client, folder, environment, name))
     differences, closest = min(compared, key=lambda pair: len(pair[0]))
     if not differences:
         return str(closest["digest"])
@@ -60,6 +64,25 @@ def identify_model_folder(
         EXIT_FAILURE,
         f"The files in {folder} differ from {closest['model']} {closest['version']}, which is "
         f"approved for {environment['name']}. Download that version into an empty folder.",
+    )
+
+
+def explain_unknown_folder(
+    client: ApiClient, folder: str, environment: Mapping[str, Any], name: str | None
+) -> str:
+    """A snapshot can find the folder in sync, because it applies the deployed version's exclusions."""
+    for row in environment["should_run"]:
+        if row["kind"] == "image" or name not in (None, row["artifact"]):
+            continue
+        version = client.get(f"artifact-versions/{row['artifact_version']}/")
+        if patterns := version.get("exclude"):
+            return (
+                f"The files in {folder} do not have the digest of {version['artifact']} "
+                f"{version['version']}, which excludes {', '.join(patterns)}. {_WHOLE_FOLDER_ADVICE}"
+            )
+    return (
+        f"The files in {folder} match no version of {name or 'any artifact'} in this project. A model "
+        "from a registry can be verified only if its files were hashed or pinned."
     )
 
 

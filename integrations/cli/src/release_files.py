@@ -47,6 +47,11 @@ class ReleaseFiles:
 
     def prepare(self) -> None:
         """Download the files if requested, and verify them."""
+        if folder := next(filter(os.path.isdir, self.args.verify), None):
+            raise UnverifiedFileError(
+                f"{folder} is a folder, and --verify compares only files. Name the files, or leave "
+                "out --verify and check the deployed folder with gatehouse snapshot."
+            )
         for pattern in self.args.verify if self.args.fetch else ():
             try:
                 for path, item in self._match_items(pattern).items():

@@ -23,6 +23,7 @@ from integrations.cli.src.snapshot_items import (
     NAMED_ITEM,
     describe_running_file,
     is_indented_repo_digests,
+    merges_repositories,
     parse_running_image,
     parse_snapshot_input,
     read_snapshot_input,
@@ -67,11 +68,14 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
 
     console = client.console
     path = f"{client.project_path}environments/{args.environment}/snapshots/"
-    items, is_complete = collect_items(args, FolderInspector(client, path, args.exclude), console)
-    require_any_digest(items)
+    folders = FolderInspector(client, path, args.exclude)
+    items, is_complete = collect_items(args, folders, console)
+    if args.items and "-" not in args.items:
+        require_any_digest(items)
     shorten_file_lists(items)
     source = args.source or ("ci" if detect_ci().marker or os.environ.get("CI") else gethostname())
     body: dict[str, Any] = {"source": source, "dry_run": args.dry_run, "artifacts": items}
+    body.update(folders.describe_exclusions())
     if args.interval != "":
         body["interval_seconds"] = int(args.interval)
     result = console.result = client.post(path, body, key=None)
@@ -90,7 +94,7 @@ def handle_snapshot(client: ApiClient, args: argparse.Namespace) -> int:
         console.warn(f"The live state is unknown. {result['why_not']}")
     for message in (*unverified, *result.get("differences", ())):
         console.warn(message)
-    has_failed = unverified and any("error" in item for item in items)
+    has_failed = unverified and any(item.keys() & {"error", "download_metadata"} for item in items)
     return EXIT_SUCCESS if is_complete and not has_failed else EXIT_FAILURE
 
 
@@ -119,6 +123,11 @@ def describe_standard_input(console: Console) -> list[dict[str, Any]]:
         console.warn(
             f"Reading the JSON list as {len(items)} containers. If it is the RepoDigests of one "
             "image, print it on one line, as jq -c does."
+        )
+    for line in filter(merges_repositories, map(str.strip, text.splitlines())):
+        console.warn(
+            f"Reading {line!r:.400} as the RepoDigests of one image, so only one of its digests has "
+            "to be approved. If these are separate containers, print each on its own line."
         )
     for line in unreadable:
         console.warn(f"Cannot read {line!r:.200} in standard input.")
@@ -153,7 +162,7 @@ def describe_running_path(path: str) -> dict[str, Any]:
 
 
 def require_any_digest(items: list[dict[str, Any]]) -> None:
-    """A list of nothing but tags is a mistake in the job."""
+    """Arguments that are all tags are a usage error. In standard input, they are what a platform knows."""
     if items and not any(
         "digest" in row or row.get("uri", "").startswith("file:") for row in items
     ):

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 MAX_FOLDER_FILES = 200
 """A larger folder cannot stand for separate artifacts."""
 MAX_DIFFERING_FILES = 50
+MAX_REPORTED_PATTERNS = 200
 
 
 class FolderInspector:
@@ -33,14 +34,34 @@ class FolderInspector:
     def __init__(self, client: ApiClient, snapshots_path: str, ignored: Sequence[str]) -> None:
         self._client, self._path, self._ignored = client, f"{snapshots_path}folders/", ignored
         self._responses: dict[bool, list[dict[str, Any]]] = {}
+        self._is_server_current = False
+        """Known once a folder has been read. Gatehouse 0.6.0 rejects the fields that it lacks."""
+
+    def describe_exclusions(self) -> dict[str, list[str]]:
+        """Return the report's field for the host's own patterns, if they applied to a folder."""
+        patterns = [make_printable(pattern, 200) for pattern in self._ignored]
+        if more := patterns[MAX_REPORTED_PATTERNS - 1 :]:
+            patterns[MAX_REPORTED_PATTERNS - 1 :] = [f"({len(more)} more)"]
+        return {"exclude": patterns} if patterns and self._is_server_current else {}
 
     def describe(self, folder: str, name: str) -> dict[str, Any]:
         """Return the item, or nothing for an empty folder."""
         reader = FolderReader(folder, self._ignored)
+        item, version = self._compare(reader, name)
+        metadata = reader.find_download_metadata(version["exclude"] if version else ())
+        if item and metadata and self._is_server_current:
+            item["download_metadata"] = make_printable(metadata, 300)
+        return item
+
+    def _compare(
+        self, reader: FolderReader, name: str
+    ) -> tuple[dict[str, Any], dict[str, Any] | None]:
+        """Return the item, and the version whose exclusions were applied."""
+        folder = reader.folder
         versions = self._list_versions(folder, name, with_files=False)
         match = next((row for row in versions if has_version_files(reader, row)), None)
         if match and match["is_deployed"]:
-            return describe_matching_folder(reader, match)
+            return describe_matching_folder(reader, match), match
         deployed = self._list_versions(folder, name, with_files=True) if versions else []
         compared = [
             (list_folder_changes(reader, row), row)
@@ -55,7 +76,7 @@ class FolderInspector:
         if item and closest and changes:
             item["comparison"] = build_comparison(closest["artifact"], changes)
             self._warn_about_ignored_files(folder, changes)
-        return item
+        return item, match or closest
 
     def _list_versions(self, folder: str, name: str, *, with_files: bool) -> list[dict[str, Any]]:
         """Return the versions that the folder may be, the most likely first."""
@@ -74,6 +95,7 @@ class FolderInspector:
             if error.problem.get("status") != 404:
                 raise
             return []  # Gatehouse 0.6.0
+        self._is_server_current = True
         return list(response["folders"])
 
     def _warn_about_ignored_files(self, folder: str, changes: Sequence[tuple[str, str]]) -> None:

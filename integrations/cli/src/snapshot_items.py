@@ -117,11 +117,24 @@ def is_indented_repo_digests(text: str) -> bool:
 def is_one_image(line: str, references: list[str]) -> bool:
     """Return whether the line is Docker's ``RepoDigests``.
 
-    As JSON, that looks like a list of containers, but has one image name, no tag and no duplicate.
+    As JSON, that looks like a list of containers, but has one repository, no tag and no duplicate.
     """
     if _REPO_DIGESTS.fullmatch(line):
         return True
     names = {reference.partition("@")[0].rpartition("/")[2] for reference in references}
     is_unique = len(set(references)) == len(references)
     is_list = bool(_INNERMOST_LIST.fullmatch(line))
-    return is_list and is_unique and len(names) == 1 and not set(names.pop()) & set(":=")
+    is_one_name = len(names) == 1 and not set(names.pop()) & set(":=")
+    return is_list and is_unique and is_one_name and not has_unrelated_references(references)
+
+
+def has_unrelated_references(references: list[str]) -> bool:
+    """Return whether they have neither a repository nor a digest in common."""
+    parts = [reference.rpartition("@") for reference in references]
+    return len({part[0] for part in parts}) > 1 and len({part[2] for part in parts}) > 1
+
+
+def merges_repositories(line: str) -> bool:
+    """Docker's ``[a b]`` can name an image's mirrors, but a script could list containers in that way."""
+    is_merged = bool(_REPO_DIGESTS.fullmatch(line)) and len(parse_snapshot_line(line)) == 1
+    return is_merged and has_unrelated_references(line[1:-1].split())

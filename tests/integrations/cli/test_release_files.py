@@ -33,6 +33,7 @@ def test_only_the_registered_file_is_deployed(project, client):
     project.write("rebuilt")
     assert "is not in release v1" in project.deploy("v1", "--verify", "dist/*.gz", status=1)
     assert "No file matches" in project.deploy("v1", "--verify", "missing", status=1)
+    assert "dist is a folder" in project.deploy("v1", "--verify", "dist", status=1)
     assert "has no URI" in project.deploy("v1", "--fetch", "--verify", FILE, status=1)
     assert "Its files: orders" in project.deploy("v1", "--fetch", "--verify", "api.zip", status=1)
     project.deploy("v1", "--fetch", status=2)

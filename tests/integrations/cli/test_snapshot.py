@@ -108,9 +108,25 @@ def test_retired_release_is_not_already_deployed(team, run):
 
 
 def test_tag_is_rejected(run):
-    for status, message in (run("redis:7"), run(stdin=b"redis:7\tNone\n")):
-        assert (status, "redis:7 has no SHA-256 digest" in message) == (2, True)
+    status, message = run("redis:7")
+    assert (status, "redis:7 has no SHA-256 digest" in message) == (2, True)
     assert not SnapshotSource.objects.exists()
+
+
+def test_containers_without_any_digest_are_reported(team, run):
+    [api] = team.deploy("api")
+    run(api.digest)
+    status, output = run(stdin=f"{api.uri}:1.0\tNone\n".encode())
+    assert (status, "web-1/api is not verified" in output) == (1, True)
+    assert (team.health, team.findings) == ("unverified", [])
+
+
+def test_digests_of_several_repositories_get_a_warning(team, run):
+    [api] = team.deploy("api")
+    for digest in (api.digest, OTHER_DIGEST):
+        status, output = run(stdin=f"[{api.uri}@{api.digest} mirror.example/x@{digest}]".encode())
+        assert (status, team.health) == (0, "in_sync")
+        assert ("each on its own line" in output) == (digest == OTHER_DIGEST)
 
 
 def test_json_list_of_containers_is_not_one_image(team, run):
@@ -119,6 +135,7 @@ def test_json_list_of_containers_is_not_one_image(team, run):
     for content in (
         json.dumps([approved, f"redis@{OTHER_DIGEST}"]),
         json.dumps([approved, f"{api.uri}:hotfix@{OTHER_DIGEST}"]),
+        json.dumps([approved, f"other.example/api@{OTHER_DIGEST}"]),
         json.dumps([approved, approved, changed]),
         json.dumps([approved, changed], indent=2),
     ):
