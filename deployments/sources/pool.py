@@ -112,10 +112,11 @@ class SourcePool:
         """Return whether the item is from before a rollout, during or before which its host went silent."""
         if image.workload_kind != ReportedKind.ARTIFACT:
             return False
-        at = source.reported_at
-        if (image.container, get_platform_digest(source, image)) in self._earlier_platforms:
-            at -= ROLLOUT_PERIOD
-        return self._was_deployed_after(image.container, at)
+        if not (digest := get_platform_digest(source, image)):
+            return self._was_deployed_after(image.container, source.reported_at)
+        is_earlier = (image.container, digest) in self._earlier_platforms
+        rollout_start = source.reported_at - ROLLOUT_PERIOD
+        return is_earlier and self._was_deployed_after(image.container, rollout_start)
 
     def _was_deployed_after(self, artifact: str, at: datetime) -> bool:
         deployment = self._deployments.get(artifact)
