@@ -7,6 +7,7 @@ from typing import Final
 from deployments.inventory.running import Doubt, Report, RunningArtifact
 from releases.evidence.report_names import find_missing_shards
 from releases.models import ReportNameSource
+from report_formats.facts.listed_packages import SCANNERS_UNKNOWN
 from report_formats.outcomes import EvidenceOutcome
 
 SBOM: Final = "sbom"
@@ -21,6 +22,10 @@ _NO_SCAN_IN_SARIF: Final = Doubt(
     "The SARIF report names no CVE or advisory, so it may not be a scan of packages. "
     "Upload the scanner's JSON report.",
 )
+_UNKNOWN_SCANNERS: Final = Doubt(
+    "inconclusive",
+    "The Trivy report does not show which scanners ran. Scan again with --list-all-pkgs=false.",
+)
 KEV_MESSAGE: Final = (
     "The KEV catalog is not current, so more vulnerabilities may be known exploited than are "
     "marked. Ask an administrator to check the advisory feeds."
@@ -28,7 +33,9 @@ KEV_MESSAGE: Final = (
 REINDEXING_MESSAGE: Final = (
     "Stored reports are being indexed after an upgrade, so matches may be missing."
 )
-_USABLE_OUTCOMES: Final = frozenset({EvidenceOutcome.PASS.value, EvidenceOutcome.FAIL.value})
+_USABLE_OUTCOMES: Final = frozenset(
+    {EvidenceOutcome.PASS.value, EvidenceOutcome.FAIL.value, SCANNERS_UNKNOWN}
+)
 
 
 def find_gaps(item: RunningArtifact, kind: str, now: datetime) -> list[Doubt]:
@@ -41,6 +48,8 @@ def find_gaps(item: RunningArtifact, kind: str, now: datetime) -> list[Doubt]:
     if not reports:
         return [_MISSING[kind]]
     gaps = [gap for report in reports for gap in _iter_report_gaps(report, now)]
+    if all(report.outcome == SCANNERS_UNKNOWN for report in reports):
+        gaps.append(_UNKNOWN_SCANNERS)
     shards = [
         report.name
         for report in reports
@@ -62,7 +71,11 @@ def find_unindexed(item: RunningArtifact) -> list[Doubt]:
 
 def find_missing_cves(item: RunningArtifact) -> list[Doubt]:
     """Return a doubt if the only scans are SARIF reports, which state no aliases, with other IDs."""
-    scans = [report for report in item.reports if report.counts_as == SCAN]
+    scans = [
+        report
+        for report in item.reports
+        if report.counts_as == SCAN and report.outcome != SCANNERS_UNKNOWN
+    ]
     if not scans or any(report.has_only_cves is not False for report in scans):
         return []
     message = "The SARIF report lists advisories without their CVE IDs. Search for the GHSA ID too."

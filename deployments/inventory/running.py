@@ -23,6 +23,7 @@ from deployments.status.unregistered import UNREGISTERED_MESSAGE, may_run_unregi
 from releases.models import AttemptOutcome
 from releases.models.inventory import INDEX_FORMAT, INDEXED_KINDS
 from releases.state_history.reader import find_current_items
+from report_formats.facts.listed_packages import SCANNERS_UNKNOWN
 
 _DEPLOYMENT_STATES: Final[Mapping[str, str]] = {
     AttemptOutcome.RUNNING: DeploymentState.RUNNING.value,
@@ -51,7 +52,9 @@ WHERE f.environment_id = ANY(%(environments)s::bigint[]) AND f.state <> 'settled
 ORDER BY f.id
 """
 
-_REPORT_COLUMNS: Final = f"""e.id, e.kind, e.name, e.named_by, e.added_at, e.valid_until, e.outcome,
+_REPORT_COLUMNS: Final = f"""e.id, e.kind, e.name, e.named_by, e.added_at, e.valid_until,
+    CASE WHEN e.kind = 'vulnerabilities' AND e.outcome = 'pass' AND e.facts ? '{SCANNERS_UNKNOWN}'
+        THEN '{SCANNERS_UNKNOWN}' ELSE e.outcome END AS outcome,
     (SELECT is_complete FROM releases_indexedreport WHERE evidence_id = e.id AND format >= {INDEX_FORMAT})
         AS is_complete,
     e.release_id IS NOT NULL AS is_about_release,
@@ -111,6 +114,7 @@ class Report(NamedTuple):
     added_at: datetime
     valid_until: datetime | None
     outcome: str
+    """``SCANNERS_UNKNOWN`` for a scan that passed without showing that it rules anything out."""
     is_complete: bool | None
     """None until the report is indexed in the current format. Entries in an older one can be read."""
     is_about_release: bool

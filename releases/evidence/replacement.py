@@ -20,6 +20,7 @@ from releases.evidence.report_runs import (
     get_path,
     get_results_with_run,
     get_stored_run,
+    has_unknown_scanners,
     hash_names,
     have_paths,
 )
@@ -246,7 +247,9 @@ def _one_per_check(matches: Iterable[Evidence], later: Evidence) -> Iterator[Evi
     groups = defaultdict(list)
     for report in matches:
         run = get_stored_run(report)
-        groups[report.name, tuple(run.tools or ()), tuple(run.subjects)].append(report)
+        check = (report.name, tuple(run.tools or ()), tuple(run.subjects))
+        # Such a scan also counts beside an earlier one that it could not replace.
+        groups[check, has_unknown_scanners(report)].append(report)
     for group in groups.values():
         yield min(
             group,

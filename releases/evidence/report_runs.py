@@ -11,6 +11,7 @@ from releases.evidence.current_reports import get_effective_results
 from releases.models import Evidence, Release, ReportNameSource, ReportRun
 from releases.models.inventory import INDEXED_KINDS
 from report_formats.discovery import get_evidence_kind
+from report_formats.facts.listed_packages import SCANNERS_UNKNOWN
 from report_formats.port import Parsed
 
 _COMMIT: Final = re.compile(r"(?<![^\W_])(?=[a-f]*[0-9])[0-9a-f]{7,40}(?![^\W_])")
@@ -21,7 +22,11 @@ def build_run(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:
     tools = parsed.tools
     if kind.excuses_others and not tools:
         tools = (f"account {evidence.added_by_id}",)  # the uploader stands in for the author
-    keeps_run = evidence.named_by == ReportNameSource.REPORT or kind.reads_runs
+    keeps_run = (
+        evidence.named_by == ReportNameSource.REPORT
+        or kind.reads_runs
+        or has_unknown_scanners(evidence)
+    )
     return ReportRun(
         evidence_id=evidence.pk,
         ran=parsed.ran if keeps_run else b"",
@@ -31,6 +36,11 @@ def build_run(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:
         platform=sorted(parsed.platform),
         path=path,
     )
+
+
+def has_unknown_scanners(report: Evidence) -> bool:
+    """Return whether it is a scan that may have looked only for secrets or licenses."""
+    return report.kind == "vulnerabilities" and SCANNERS_UNKNOWN in report.facts
 
 
 def _hash_stable_subjects(evidence: Evidence, parsed: Parsed) -> list[int] | None:

@@ -20,11 +20,13 @@ from releases.evidence.report_runs import (
     get_path,
     get_results_with_run,
     get_stored_run,
+    has_unknown_scanners,
     hash_names,
     have_paths,
 )
 from releases.models import Evidence, ReportNameSource
 from report_formats.discovery import get_evidence_kind
+from report_formats.facts.listed_packages import may_list_vulnerable_package
 from report_formats.facts.platforms import covers_platform
 from report_formats.kind import Kind
 from report_formats.outcomes import EvidenceOutcome
@@ -106,6 +108,14 @@ def may_be_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
         covers_platform(now, before)
         and not kind.is_newer(earlier.facts, later.facts)
         and (ignores_path or not may_come_from_different_jobs(earlier, later))
+        and not _leaves_vulnerability(earlier, later)
+    )
+
+
+def _leaves_vulnerability(earlier: Evidence, later: Evidence) -> bool:
+    """A scan that may have looked only for secrets says nothing about a version that it lists."""
+    return has_unknown_scanners(later) and may_list_vulnerable_package(
+        bytes(get_stored_run(later).ran), earlier.facts
     )
 
 

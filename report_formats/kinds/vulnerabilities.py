@@ -6,6 +6,7 @@ from typing import BinaryIO, Final
 
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
+from report_formats.facts.listed_packages import SCANNERS_UNKNOWN, encode_packages
 from report_formats.facts.severity import SEVERITIES, parse_severity
 from report_formats.gate_presets import Preset
 from report_formats.inventory import Inventory, ListedFinding, ListedPackage
@@ -49,7 +50,7 @@ class Vulnerabilities(Kind):
     """The `vulnerabilities` evidence kind: known vulnerabilities in packages, by severity."""
 
     kind = "vulnerabilities"
-    version = "5"
+    version = "6"
     title = "Vulnerabilities"
     report = "vulnerability report"
     hint = "Vulnerabilities: Trivy, Grype, OSV-Scanner, npm, pip-audit, Snyk and others"
@@ -72,6 +73,7 @@ class Vulnerabilities(Kind):
         "highest_cvss": "the highest CVSS score, 0 to 10",
         "secrets": "number of secrets found in files, if the scanner looks for them",
         "secrets_without_scan": "the same number, if the report is inconclusive and has secrets",
+        SCANNERS_UNKNOWN: "true if the report does not show which scanners ran; else absent",
         "database_at": "date of the scanner's vulnerability database",
         "findings": "the 500 most severe findings",
         "findings_left_out": "number of findings beyond the 500 listed",
@@ -156,6 +158,7 @@ class Vulnerabilities(Kind):
             facts,
             summary,
             scan.tool,
+            ran=encode_packages(scan.components) if scan.are_scanners_unknown else b"",
             about=scan.about,
             also=scan.also,
             tools=(scan.tool,),
@@ -175,11 +178,11 @@ class Vulnerabilities(Kind):
         findings = [finding for report in reports for finding in as_list(report.facts["findings"])]
         findings.sort(key=lambda finding: _SEVERITY_RANKS[str(as_mapping(finding)["severity"])])
         facts["findings"] = findings[:_MAX_LISTED_FINDINGS]
-        return [
-            Parsed(
-                get_worst_outcome(reports), facts, join_summaries(reports), get_shared_name(reports)
-            )
-        ]
+        ran = b""
+        if all(SCANNERS_UNKNOWN in report.facts for report in reports):
+            facts[SCANNERS_UNKNOWN], ran = True, b"".join(report.ran for report in reports)
+        outcome, summary = get_worst_outcome(reports), join_summaries(reports)
+        return [Parsed(outcome, facts, summary, get_shared_name(reports), ran)]
 
     def rows(self, facts: Facts) -> Sequence[Row]:
         return [
@@ -249,6 +252,8 @@ def _build_facts(scan: VulnerabilityScan) -> dict[str, Json]:
         facts["known_exploited"] = sum(finding.is_exploited for finding in findings)
     if scan.secrets and scan.inconclusive_reason:
         facts["secrets_without_scan"] = scan.secrets
+    if scan.are_scanners_unknown and scan.components:
+        facts[SCANNERS_UNKNOWN] = True
     if scan.database_at:
         facts["database_at"] = truncate_line(scan.database_at, 40)
     for name, values in (
@@ -329,6 +334,8 @@ def _evaluate_outcome(scan: VulnerabilityScan, facts: Facts) -> tuple[EvidenceOu
         return EvidenceOutcome.INCONCLUSIVE, scan.inconclusive_reason
     counts = [f"{facts[name]} {name}" for name in _COUNTED_SEVERITIES if facts[name]]
     summary = f"{scan.tool} found {', '.join(counts) or 'no known vulnerabilities'}."
+    if scan.are_scanners_unknown:
+        summary += " The report does not show which scanners ran. Add --list-all-pkgs=false."
     if scan.secrets:
         summary += f" It also found {scan.secrets} secret{'s'[: scan.secrets > 1]} in files."
     has_failed = facts["critical"] or facts["high"] or scan.secrets

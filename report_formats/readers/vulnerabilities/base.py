@@ -81,6 +81,7 @@ class VulnerabilityScan:
         suppressed: number of findings that the scanner ignored; None if the format omits them.
         packages: number of scanned packages; None if unknown.
         inconclusive_reason: a message if an empty list of findings proves nothing.
+        are_scanners_unknown: whether a run without the vulnerability scanner would look the same.
         failure: an error message if the scan did not finish.
         reports_exploited: whether the scanner checks for known exploited vulnerabilities.
         reports_fixes: whether the format shows which findings have a fixed version.
@@ -99,6 +100,7 @@ class VulnerabilityScan:
     suppressed: int | None = None
     packages: int | None = None
     inconclusive_reason: str = ""
+    are_scanners_unknown: bool = False
     failure: str = ""
     database_at: str = ""
     reports_exploited: bool = False

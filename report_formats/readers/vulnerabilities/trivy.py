@@ -69,6 +69,7 @@ def _read(document: Json) -> VulnerabilityScan:
         packages=sum(len(as_list(result.get("Packages"))) for result in package_results) or None,
         components=[package for result in package_results for package in _iter_packages(result)],
         inconclusive_reason=_explain_inconclusive(report, results),
+        are_scanners_unknown=not any(map(_proves_vulnerability_scan, package_results)),
         secrets=sum(len(as_list(result.get("Secrets"))) for result in results),
         also=("config_checks",)
         if any(result.get("Class") == "config" for result in results)
