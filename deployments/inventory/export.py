@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from deployments.advisories.models import FeedSettings
 from deployments.inventory.details import Match, describe_matches
 from deployments.inventory.findings import get_waiver_state
 from deployments.inventory.running import RunningArtifact
@@ -12,12 +13,17 @@ CSV_COLUMNS: Final = (
     "status", "project", "environment", "tier", "artifact", "version", "digest", "change_request",
     "scanned_at", "sbom_at", "reason", "since", "approved_by", "package", "ecosystem", "package_version",
     "vulnerabilities", "severity", "fixed_in", "vex", "waivers", "quarantined", "distribution", "matched_as",
-    "known_exploited", "advisories", "accepted_risks",
+    "known_exploited", "advisories", "accepted_risks", "exploited_unknown",
 )  # fmt: skip
 
 
 def iter_csv_rows(result: SearchResult) -> Iterator[Sequence[Any]]:
     """Yield a row for each matching package, each unknown artifact and each artifact without a match."""
+    is_kev_unknown = FeedSettings.load().is_kev_unknown
+    return ([*row, is_kev_unknown] for row in _iter_rows(result))
+
+
+def _iter_rows(result: SearchResult) -> Iterator[Sequence[Any]]:
     for match in describe_matches(result, result.matches[:]):
         yield from _iter_match_rows(match)
     for unknown in map(result.explain_unknown, result.unknown[:]):
@@ -67,4 +73,4 @@ def _build_row(status: str, item: RunningArtifact, *details: Any) -> Sequence[An
         status, location.project, location.name, location.tier, item.artifact, item.version, item.digest,
         item.number and f"CR-{item.number}", item.scanned_at, item.sbom_at, *details,
     ]  # fmt: skip
-    return row + [None] * (len(CSV_COLUMNS) - len(row))
+    return row + [None] * (CSV_COLUMNS.index("exploited_unknown") - len(row))
