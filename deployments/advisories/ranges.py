@@ -18,6 +18,8 @@ _LOWEST: Final = "0"
 class Entry(TypedDict, total=False):
     """The stored form of an element of ``affected``. Empty values are omitted."""
 
+    name: str
+    """The group and artifact ID of a Maven package."""
     versions: str
     """Separated by spaces, which takes a fraction of a list's memory."""
     ranges: list[list[Event]]

@@ -19,7 +19,7 @@ from report_formats.parsing.json_values import get_text, get_text_list, iter_obj
 from report_formats.port import Facts
 
 CVE: Final = re.compile(r"CVE-[0-9]{4}-[0-9]{1,19}")
-RECORD_FORMAT: Final = 1
+RECORD_FORMAT: Final = 2
 """Part of each checksum. Increase it, up to 63, to have all records read again."""
 UBUNTU_PREFIX: Final = "UBUNTU-"
 """With a CVE ID, it names Ubuntu's record of that CVE."""
@@ -96,6 +96,8 @@ def _build_entries(record: Facts, listed: _Listed) -> dict[int, Entry]:
     entry = _build_entry(record, affected, scope.feed)
     if _has_redundant_versions(entry, scope):
         del entry["versions"]
+    if scope.feed == "Maven":
+        entry["name"] = name
     entries = dict.fromkeys(map(scope.build_key, _iter_names(affected)), entry)
     if scope.feed == "NuGet" and (pack := split_runtime_pack(name)):
         framework, platform = pack

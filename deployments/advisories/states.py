@@ -33,6 +33,7 @@ class GapCode(models.TextChoices):
     UNSUPPORTED_RELEASE = "unsupported_release", "No advisory feed covers the distribution release"
     NO_SOURCE_PACKAGES = "no_source_packages", "The report does not name source packages"
     UNCERTAIN_VERSION = "uncertain_version", "A version cannot be compared with an advisory"
+    UNCERTAIN_GROUP = "uncertain_group", "An advisory lists the artifact under another Maven group"
     UNREADABLE_NAME = "unreadable_name", "Some names are not valid package names"
     FIXES_ONLY = "fixes_only", "The advisory feed lists only fixed vulnerabilities"
     END_OF_LIFE = "end_of_life", "The distribution release is past its end of life"

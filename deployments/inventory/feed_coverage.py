@@ -22,6 +22,10 @@ _REMEDIES: Final = {
     GapCode.UNSUPPORTED_RELEASE: _SCAN,
     GapCode.NO_SOURCE_PACKAGES: "Generate the SBOM with Syft or Trivy.",
     GapCode.UNCERTAIN_VERSION: "Compare it with the advisory yourself.",
+    GapCode.UNCERTAIN_GROUP: (
+        "The SBOM's group may be a guess. Generate the SBOM with Maven or Gradle. If it is "
+        "another package, upload a VEX statement."
+    ),
     GapCode.UNREADABLE_NAME: "Generate the SBOM from the package manager's files.",
     GapCode.FIXES_ONLY: _SCAN,
     GapCode.END_OF_LIFE: "Move to a supported release.",

@@ -39,7 +39,7 @@ class FindingChange(NamedTuple):
 
 
 class FindingPlanner:
-    """Loads the findings of the environments' projects in at most five queries."""
+    """Loads the findings of the environments' projects in a constant number of queries."""
 
     def __init__(
         self, environments: Collection[Environment], running: RunningVulnerabilities, now: datetime

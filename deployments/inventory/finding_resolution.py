@@ -1,21 +1,26 @@
 """Whether a running artifact shows that the vulnerability of a finding is gone."""
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from datetime import datetime
+from functools import partial
 from typing import Final, NamedTuple
 
 from django.utils import timezone
 
 from catalog.models import Environment
-from common.db.arrays import is_in
 from deployments.advisories.coverage import Gap
-from deployments.advisories.ecosystems import find_scope, list_feeds
+from deployments.advisories.ecosystems import list_feeds
 from deployments.advisories.listings import load_listings
 from deployments.advisories.states import GapCode, MatchReason, MatchStatus
 from deployments.inventory.coverage import SBOM, find_gaps
 from deployments.inventory.feed_coverage import TEMPORARY_GAPS, describe_finding_gaps
 from deployments.inventory.feed_matches import FeedMatch, build_package_key
+from deployments.inventory.finding_components import (
+    Component,
+    FindingComponents,
+    get_family,
+    is_system_package,
+)
 from deployments.inventory.findings import is_suppressed_by_vex
 from deployments.inventory.running import Doubt, RunningArtifact, get_artifacts_in
 from deployments.inventory.vulnerabilities import RunningVulnerabilities
@@ -23,9 +28,13 @@ from deployments.models import UNFINISHED
 from deployments.status.live_status import with_live_status
 from models_registry.models import Finding
 from releases.evidence.package_identity import DISTRIBUTION_TYPES, parse_package_url
-from releases.models import Package, ReportComponent
 
 _VEX_MESSAGE: Final = "A VEX statement covers the vulnerability."
+_NO_SYSTEM_PACKAGES: Final = Doubt(
+    "incomplete",
+    "The SBOM lists no system packages at all, and does not show an image without a distribution. "
+    "Generate it from the whole image with Syft or Trivy.",
+)
 _RELEASE_GAPS: Final = {GapCode.UNSUPPORTED_RELEASE, GapCode.END_OF_LIFE, GapCode.FIXES_ONLY}
 
 
@@ -37,21 +46,8 @@ class Resolution(NamedTuple):
     is_resolved: bool = True
 
 
-class _Component(NamedTuple):
-    ecosystem: str
-    name: str
-    version: str
-    distribution: str
-
-    @property
-    def is_identified(self) -> bool:
-        if self.ecosystem == "maven":
-            return ":" in self.name
-        return self.ecosystem not in {"", "generic"}
-
-
 class FindingResolver:
-    """Loads what the unresolved findings need in three queries."""
+    """Loads what the unresolved findings need in at most six queries."""
 
     def __init__(
         self, findings: Collection[Finding], running: RunningVulnerabilities, now: datetime
@@ -60,7 +56,7 @@ class FindingResolver:
         names = {finding.facts["vulnerability"] for finding in findings}
         items = [item for finding in findings for item in self._get_items(finding)]
         self._listings = load_listings(names) if findings else {}
-        self._components = _load_components(items, findings) if findings else {}
+        self._components = FindingComponents(items, findings, self._listings)
 
     def check(self, finding: Finding) -> list[Resolution]:
         """Return the result for each of the finding's artifacts that still runs."""
@@ -71,7 +67,7 @@ class FindingResolver:
         gaps = {
             gap.code for item in self._get_items(finding) for gap in self.running.get_gaps(item)
         }
-        has_ended = _is_system_package(finding) and GapCode.END_OF_LIFE in gaps
+        has_ended = is_system_package(finding) and GapCode.END_OF_LIFE in gaps
         return self._listings[finding.facts["vulnerability"]].is_withdrawn and not has_ended
 
     def _get_items(self, finding: Finding) -> list[RunningArtifact]:
@@ -115,54 +111,69 @@ class FindingResolver:
         ]
         if doubts:
             return doubts
-        if components := self._get_components(item, finding):
-            return [doubt for row in components for doubt in self._check_fix(row, finding, gaps)]
-        if self.running.get_feeds(item).isdisjoint(feeds):
-            ecosystem = finding.facts["ecosystem"]
-            message = f"The SBOM lists no {ecosystem} packages at all. Check that it is complete."
-            return [Doubt("incomplete", message)]
-        return describe_finding_gaps(
+        if components := self._components.find(item, finding):
+            return self._check_fix(components, finding, gaps)
+        return self._check_removal(item, finding) or describe_finding_gaps(
             [gap for gap in gaps if gap.code == GapCode.UNREADABLE_NAME and gap.scope.feed in feeds]
         )
 
-    def _check_fix(self, row: _Component, finding: Finding, gaps: Collection[Gap]) -> list[Doubt]:
-        """A package without a match is fixed if an advisory lists it, or if its feed is complete."""
-        scope = find_scope(row.ecosystem, row.distribution)
-        if scope is None or not row.is_identified:
-            message = (
-                f"The SBOM lists {row.name} without a full package URL. Use a tool that adds it."
-            )
-            return [Doubt("incomplete", message)]
-        if scope.build_key(row.name) in self._listings[finding.facts["vulnerability"]].keys:
+    def _check_removal(self, item: RunningArtifact, finding: Finding) -> list[Doubt]:
+        """A package is gone if the SBOM would have listed it."""
+        ecosystem = finding.facts["ecosystem"]
+        if not is_system_package(finding):
+            if self.running.get_feeds(item).isdisjoint(list_feeds(ecosystem)):
+                message = f"The SBOM lists no {ecosystem} packages at all."
+                return [Doubt("incomplete", f"{message} Check that it is complete.")]
             return []
-        return describe_finding_gaps(
-            [g for g in gaps if g.code in _RELEASE_GAPS and g.scope == scope]
+        system = self._components.describe_system(item)
+        if not (system.are_listed or system.are_ruled_out):
+            return [_NO_SYSTEM_PACKAGES]
+        stays_on_rpm = ecosystem == "rpm" and not any(
+            gap.code == GapCode.UNSUPPORTED_RELEASE for gap in self.running.get_gaps(item)
         )
+        if system.lack_sources and not stays_on_rpm:
+            return describe_finding_gaps([Gap(GapCode.NO_SOURCE_PACKAGES)])
+        return []
 
-    def _get_components(self, item: RunningArtifact, finding: Finding) -> list[_Component]:
-        """Return the components that are, or may be, the finding's package."""
-        key = Package.build_short_key(finding.facts["package"])
-        return [
-            row
-            for report in item.reports
-            for row in self._components.get((report.id, key), ())
-            if not row.is_identified
-            or build_package_key(row.ecosystem, row.name) == finding.facts["package_key"]
-            or (_is_system_package(finding) and row.ecosystem in DISTRIBUTION_TYPES)
-        ]
+    def _check_fix(
+        self, components: Sequence[Component], finding: Finding, gaps: Collection[Gap]
+    ) -> list[Doubt]:
+        """A package without a match is fixed if an advisory lists it, or if its feed is complete."""
+        keys = self._listings[finding.facts["vulnerability"]].keys
+        listed = [row for row in components if row.scope and row.scope.build_key(row.name) in keys]
+        # One listed binary package decides for the others of its build.
+        builds = {(row.scope, row.version) for row in listed if row.ecosystem == "rpm"}
+        doubts = []
+        for row in components:
+            if row.is_identified and row.ecosystem == "maven":
+                if row.package_key != finding.facts["package_key"]:
+                    guess = Gap(GapCode.UNCERTAIN_GROUP, f"{row.name} {row.version}")
+                    doubts += describe_finding_gaps([guess])
+            elif not row.is_identified or (
+                row not in listed and (row.scope, row.version) not in builds
+            ):
+                doubts += _check_unlisted(row, gaps)
+        return doubts
 
     def _has_vex(self, item: RunningArtifact, finding: Finding) -> bool:
-        versions = {"", *(row.version for row in self._get_components(item, finding))}
-
-        def is_package(text: str) -> bool:
-            if (url := parse_package_url(text)) is None:
-                return False
-            ecosystem, name, version = url.package
-            key = build_package_key(ecosystem, name)
-            return key == finding.facts["package_key"] and version in versions
-
+        """A statement can name the finding's package, or each package that the SBOM has in its place."""
+        components = self._components.find(item, finding)
+        versions = {"", *(row.version for row in components)}
         statements = self.running.assessor.statements.get(item, ())
-        return is_suppressed_by_vex(finding.facts["identifiers"], statements, item, is_package)
+
+        def covers(key: str) -> bool:
+            is_package = partial(_names_package, key=key, versions=versions)
+            return is_suppressed_by_vex(finding.facts["identifiers"], statements, item, is_package)
+
+        keys = {row.package_key for row in components}
+        return covers(finding.facts["package_key"]) or (bool(keys) and all(map(covers, keys)))
+
+
+def _names_package(text: str, key: str, versions: Collection[str]) -> bool:
+    if (url := parse_package_url(text)) is None:
+        return False
+    ecosystem, name, version = url.package
+    return build_package_key(ecosystem, name) == key and version in versions
 
 
 def describe_unchecked_artifacts(finding: Finding) -> list[str]:
@@ -176,30 +187,41 @@ def describe_unchecked_artifacts(finding: Finding) -> list[str]:
     ]
 
 
-def _is_system_package(finding: Finding) -> bool:
-    return finding.facts["ecosystem"] in DISTRIBUTION_TYPES
-
-
 def _list_related_feeds(finding: Finding) -> set[str]:
     """A new base image has the same software from another distribution."""
-    types = DISTRIBUTION_TYPES if _is_system_package(finding) else [finding.facts["ecosystem"]]
+    types = DISTRIBUTION_TYPES if is_system_package(finding) else [finding.facts["ecosystem"]]
     return {feed for ecosystem in types for feed in list_feeds(ecosystem)}
 
 
 def _is_about(finding: Finding, match: FeedMatch) -> bool:
     facts = finding.facts
     is_same = facts["vulnerability"] in match.identifiers or match.name in facts["identifiers"]
-    has_new_base = _is_system_package(finding) and (
+    has_new_base = is_system_package(finding) and (
         match.ecosystem in DISTRIBUTION_TYPES - {facts["ecosystem"]}
     )
-    return is_same and (facts["package_key"] == match.package_key or has_new_base)
+    is_related = get_family(facts["package_key"]) == get_family(match.package_key)
+    return is_same and (is_related or has_new_base)
+
+
+def _check_unlisted(row: Component, gaps: Collection[Gap]) -> list[Doubt]:
+    """Return why the lack of an advisory for the component proves nothing."""
+    if row.scope is None and row.ecosystem in DISTRIBUTION_TYPES:
+        limits = [Gap(GapCode.UNSUPPORTED_RELEASE, row.distribution or row.ecosystem)]
+    elif row.scope is None or not row.is_identified:
+        message = f"The SBOM lists {row.name} without a full package URL. Use a tool that adds it."
+        return [Doubt("incomplete", message)]
+    else:
+        limits = [gap for gap in gaps if gap.code in _RELEASE_GAPS and gap.scope == row.scope]
+    advice = (
+        f"The SBOM lists {row.name}. Deploy a fix that an advisory lists, or remove the package."
+    )
+    return [*describe_finding_gaps(limits), Doubt("incomplete", advice)] if limits else []
 
 
 def _hides_package(gap: Gap, finding: Finding, feeds: Collection[str]) -> bool:
     """Return whether the gap rules out both a fix and a removal."""
-    is_unknown_distribution = gap.code == GapCode.UNSUPPORTED_RELEASE and not gap.scope.feed
-    if is_unknown_distribution or gap.code == GapCode.NO_SOURCE_PACKAGES:
-        return _is_system_package(finding)
+    if gap.code == GapCode.NO_SOURCE_PACKAGES:
+        return is_system_package(finding)
     return gap.code in TEMPORARY_GAPS and gap.subject in {"", *feeds}
 
 
@@ -210,22 +232,3 @@ def _explain_fix(item: RunningArtifact, finding: Finding, closed: Sequence[FeedM
         return f"The current SBOM of {item.artifact} {item.version} lists no affected version."
     request = f" (CR-{item.number})" if item.number else ""
     return f"Fixed in {item.artifact} {item.version}{request}."
-
-
-def _load_components(
-    items: Iterable[RunningArtifact], findings: Iterable[Finding]
-) -> Mapping[tuple[int, str], list[_Component]]:
-    """Return the components that are named like a finding's package, by SBOM and short key."""
-    names = {finding.facts["package"] for finding in findings}
-    rows = ReportComponent.objects.filter(
-        is_in("evidence", {row.id for item in items for row in item.reports if row.kind == SBOM}),
-        is_canonical=True,
-        package__key__in={*map(Package.build_key, names), *map(Package.build_short_key, names)},
-    )
-    components = defaultdict(list)
-    for pk, ecosystem, name, version, distribution in rows.values_list(
-        "evidence", "package__ecosystem", "package__name", "version", "distribution"
-    ):
-        component = _Component(ecosystem, name, version, distribution)
-        components[pk, Package.build_short_key(name)].append(component)
-    return components

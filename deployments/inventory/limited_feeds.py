@@ -1,7 +1,7 @@
 """What a feed that omits vulnerabilities can still rule out in a search.
 
 It decides for a release in which it lists the vulnerability, except for a package that only the
-advisories of other releases or distributions name.
+advisories of other releases or distributions name. An RPM is also compared by its source package.
 """
 
 from collections import defaultdict
@@ -9,12 +9,13 @@ from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from django.contrib.postgres.aggregates import ArrayAgg
+from django.db.models import Q
 
 from common.db.arrays import is_in
 from common.db.bulk import hash_to_id
 from deployments.advisories.coverage import Gap
 from deployments.advisories.ecosystems import find_scope
-from deployments.advisories.listings import Listing, load_listings
+from deployments.advisories.listings import Listing
 from deployments.advisories.support import find_limitation
 from deployments.inventory.scope import InventoryScope
 from releases.evidence.package_identity import DISTRIBUTION_TYPES
@@ -28,9 +29,8 @@ class LimitedFeeds(NamedTuple):
     gaps: Mapping[int, set[Gap]]
 
 
-def check_limited_feeds(vulnerabilities: Collection[str], scope: InventoryScope) -> LimitedFeeds:
-    """Check a search for one or more IDs. Runs three queries."""
-    listings = load_listings(vulnerabilities).values()
+def check_limited_feeds(listings: Collection[Listing], scope: InventoryScope) -> LimitedFeeds:
+    """Check a search for one or more IDs. Runs at most one query."""
     releases = set.intersection(*(listing.releases for listing in listings))
     return LimitedFeeds(frozenset(releases), _find_omitted_packages(listings, scope))
 
@@ -41,17 +41,27 @@ def _find_omitted_packages(
     names = {name for listing in listings for name in listing.system_packages}
     components = ReportComponent.objects.filter(
         is_in("package", (hash_to_id(kind, name) for kind in DISTRIBUTION_TYPES for name in names)),
+        Q(is_canonical=True) | Q(package__ecosystem="rpm"),
         evidence__in=scope.reports.values("evidence_id"),
-        is_canonical=True,
     )
-    rows = components.values_list("package__ecosystem", "package__name", "distribution")
-    gaps = defaultdict(set)
-    for ecosystem, name, distribution, reports in rows.annotate(reports=ArrayAgg("evidence")):
+    rows = components.values_list(
+        "package__ecosystem", "package__name", "installed_package__name", "distribution"
+    )
+    omitted, decided = set(), set()
+    for ecosystem, name, installed, distribution, reports in rows.annotate(
+        reports=ArrayAgg("evidence")
+    ):
         release = find_scope(ecosystem, distribution)
         if release is None or (code := find_limitation(release)) is None:
             continue
-        key = release.build_key(name)
-        if any(name in row.system_packages and key not in row.keys for row in listings):
-            for report in reports:
-                gaps[report].add(Gap(code, str(release), release))
+        key = release.build_key(installed if installed and ecosystem == "rpm" else name)
+        gap = Gap(code, str(release), release)
+        for position, listing in enumerate(listings):
+            if name in listing.system_packages:
+                # One listed binary package decides for the others that have its source.
+                found = decided if key in listing.keys else omitted
+                found.update((report, gap, position, name) for report in reports)
+    gaps = defaultdict(set)
+    for report, gap, *_ in omitted - decided:
+        gaps[report].add(gap)
     return dict(gaps)

@@ -16,6 +16,7 @@ from catalog.models import Tier
 from common.db.arrays import is_in
 from common.text_lists import join_first
 from deployments.advisories.coverage import Gap, get_gap_code
+from deployments.advisories.listings import load_listings
 from deployments.inventory.coverage import (
     SBOM,
     SCAN,
@@ -29,6 +30,7 @@ from deployments.inventory.feed_coverage import (
     StoredArtifact,
     describe_gaps,
 )
+from deployments.inventory.guessed_groups import find_guessed_groups
 from deployments.inventory.limited_feeds import LimitedFeeds, check_limited_feeds
 from deployments.inventory.matching import (
     Aliases,
@@ -149,6 +151,7 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
     aliases, others, similar = None, list[PackageMatch](), []
     published: list[PackageMatch] = []
     limited = LimitedFeeds(frozenset(), {})
+    guessed: Mapping[int, set[Gap]] = {}
     if query.packages:
         packages, others, unlisted = match_packages(query.packages, scope)
         if unlisted and not (packages or others):
@@ -158,9 +161,11 @@ def search_inventory(query: InventoryQuery, scope: InventoryScope) -> SearchResu
         packages = match_vulnerability(aliases, scope)
         if aliases.uses_feeds:
             published = match_advisories(aliases, scope)
-            limited = check_limited_feeds(aliases.vulnerabilities, scope)
+            listings = load_listings(aliases.vulnerabilities)
+            limited = check_limited_feeds(listings.values(), scope)
+            guessed = find_guessed_groups(listings, scope)
     by_report = _group_by_report([*(row for row in published if not row.is_uncertain), *packages])
-    uncertain = _collect_gaps(published, limited)
+    uncertain = _collect_gaps(published, limited.gaps, guessed)
     reports = [*by_report, *uncertain, *_group_by_report(others)]
     links = scope.reports.filter(is_in("evidence_id", reports))
     environments, entries, undecided = defaultdict(set), set(), set()
@@ -209,8 +214,13 @@ def _group_by_report(packages: Iterable[PackageMatch]) -> Mapping[int, Sequence[
     return dict(by_report)
 
 
-def _collect_gaps(published: Iterable[PackageMatch], limited: LimitedFeeds) -> dict[int, set[Gap]]:
-    gaps = defaultdict(set, limited.gaps)
+def _collect_gaps(
+    published: Iterable[PackageMatch], *others: Mapping[int, set[Gap]]
+) -> dict[int, set[Gap]]:
+    gaps: dict[int, set[Gap]] = defaultdict(set)
+    for by_report in others:
+        for report, found in by_report.items():
+            gaps[report] |= found
     for row in published:
         for report in row.reports if row.is_uncertain else ():
             gaps[report].add(Gap(get_gap_code(row.reason), f"{row.name} {row.version}".strip()))

@@ -51,7 +51,7 @@ class Sbom(Kind):
     """The `sbom` evidence kind: components, licenses and counts of missing metadata."""
 
     kind = "sbom"
-    version = "3"
+    version = "4"
     title = "Software bill of materials"
     report = "software bill of materials"
     hint = "SBOM: CycloneDX, SPDX or Syft"
@@ -65,6 +65,7 @@ class Sbom(Kind):
         "suppliers_missing": "number of components without a supplier",
         "dependencies": "number of dependency relationships; 0 for a flat list",
         "excluded": "number of components that are not shipped",
+        "image_without_distribution": "true for an image that has no distribution; else absent",
         "licenses": "number of components by SPDX license ID",
         "unlicensed": "names of components without a license",
         "unknown_licenses": "licenses that are not on the SPDX list",
@@ -109,6 +110,8 @@ class Sbom(Kind):
         if len(bom.components) > MAX_COMPONENTS:
             raise EvidenceRejected(f"The SBOM has more than {MAX_COMPONENTS:,} components.")
         facts = _build_facts(bom)
+        if bom.is_image_without_distribution:
+            facts["image_without_distribution"] = True
         outcome = EvidenceOutcome.PASS if facts["components"] else EvidenceOutcome.INCONCLUSIVE
         return Parsed(
             outcome,

@@ -15,6 +15,7 @@ from report_formats.facts.platforms import (
 from report_formats.inventory import ListedPackage
 
 _IMAGE_PURLS: Final = ("pkg:oci/", "pkg:docker/")
+_SYSTEM_PURLS: Final = ("pkg:deb/", "pkg:rpm/", "pkg:apk/", "pkg:alpine/", "pkg:alpm/")
 _UNNAMED: Final = "(unnamed)"
 """Keeps a component without a name in the inventory, where it counts as unknown."""
 _PLATFORM_QUALIFIERS: Final = ("os", "arch", "variant", "platform", "goos", "goarch")
@@ -56,6 +57,7 @@ class Bom:
         about: digests of the image that the SBOM describes.
         root: what the SBOM describes. It is not one of the components.
         platform, image_id: what the SBOM states about its image outside of package URLs.
+        names_system: whether it names an operating system outside of its components.
     """
 
     format: str
@@ -69,6 +71,17 @@ class Bom:
     root: Component | None = None
     platform: Platform = frozenset()
     image_id: str = ""
+    names_system: bool = False
+
+    @property
+    def is_image_without_distribution(self) -> bool:
+        """Whether it describes a whole image, such as one built from scratch, that has none."""
+        has_image_url = self.root is not None and self.root.purl.startswith(_IMAGE_PURLS)
+        has_system = self.names_system or any(
+            (entry.is_group and entry.version) or entry.purl.startswith(_SYSTEM_PURLS)
+            for entry in self.components
+        )
+        return bool(self.about or self.image_id or has_image_url) and not has_system
 
     def identify_platform(self) -> Platform:
         """Return the platform that the SBOM states, or else that of its system packages."""

@@ -44,6 +44,7 @@ def read(document: Json) -> Bom:
             [*get_text_list(image.get("repoDigests")), f"@{get_text(image, 'manifestDigest')}"]
         ),
         platform=read_platform(image),
+        names_system=bool(fields.get("distro")),
     )
 
 
