@@ -47,7 +47,8 @@ def _find_omitted_packages(
     rows = components.values_list(
         "package__ecosystem", "package__name", "installed_package__name", "distribution"
     )
-    omitted, decided = set(), set()
+    omitted: set[tuple[int, Gap, int, str]] = set()
+    decided: set[tuple[int, Gap, int, str]] = set()
     for ecosystem, name, installed, distribution, reports in rows.annotate(
         reports=ArrayAgg("evidence")
     ):
