@@ -59,7 +59,7 @@ class Session:
         self.click("textbox", "Name")
         self.page.keyboard.type(name)
         if per_stage:
-            self.click("spinbutton", "Environments per stage", exact=False)
+            self.click("textbox", "Environments per stage", exact=False)
             self.page.get_by_label("Environments per stage").fill(str(per_stage))
         self.click("button", "Create train")
         expect(self.page.get_by_role("heading", name=name)).to_be_visible(timeout=60_000)

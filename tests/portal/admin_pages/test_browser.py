@@ -201,7 +201,7 @@ def test_rule_with_condition_and_gate_are_added_in_forms(policy, signed_in):
     assert axe_violations(page) == []
     page.get_by_role("button", name="Apply and keep editing").click()
     page.get_by_role("button", name="Add: Model quality").click()
-    page.get_by_role("spinbutton", name="Floor").fill("0.85")
+    page.get_by_role("textbox", name="Floor").fill("0.85")
     assert axe_violations(page) == []
     page.get_by_role("button", name="Save draft").click()
     expect(page.locator("main")).to_contain_text("when migrations/** changes")
