@@ -160,6 +160,16 @@ def test_advisory_that_drops_an_ended_release_closes_nothing(world, mirror, chan
     assert [row.state for row in publish(mirror, change)] == ["open"]
 
 
+def test_advisory_that_drops_a_supported_release_is_a_correction(world, mirror):
+    """OSV's Debian converter omits a release that the security tracker marks as not affected."""
+    ship(world, image("Debian:40", curl="1.0"))
+    publish(mirror, fix("Debian:40"))
+
+    [finding] = publish(mirror, fix("Debian:41"))
+
+    assert finding.comment == "The advisory no longer lists this version."
+
+
 def test_release_that_leaves_the_feed_closes_nothing(world, mirror, find):
     ship(world, image("Debian:40", curl="1.0"))
     publish(mirror, fix("Debian:40"))
