@@ -1,4 +1,4 @@
-"""The number field reads what was meant, or rejects the text."""
+"""The number field stores the number that was typed, or rejects the text."""
 
 from decimal import Decimal
 
