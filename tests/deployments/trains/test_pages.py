@@ -90,7 +90,8 @@ def test_a_template_prefills_the_form_and_can_be_deleted(fleet, priya):
     assert "Use template" in priya.get("/release-trains/").text
     rows = priya.get(f"{NEW}?template={template.pk}&q=lending").context["form"].rows
     assert [(row.environment, row.stage.value(), row.bake.value()) for row in rows] == [
-        (request.environment, position, 2) for position, request in enumerate(fleet.requests, 1)
+        (request.environment, str(position), "2")
+        for position, request in enumerate(fleet.requests, 1)
     ]
     priya.post(f"/release-train-templates/{template.pk}/delete/")
     assert not TrainTemplate.objects.exists()
