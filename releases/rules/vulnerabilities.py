@@ -22,6 +22,7 @@ from releases.gates.violations import UNLISTED_FINDINGS_MARKER, describe_flaw
 from releases.models import GateResult, ReleaseItem, Waiver
 from releases.reasons.stored import get_gate_params
 from report_formats.discovery import get_evidence_kind, get_scanner_kinds
+from report_formats.facts.listed_packages import SCANNERS_UNKNOWN
 from report_formats.facts.severity import SEVERITIES
 from report_formats.inventory import VULNERABILITY_ID
 from report_formats.kind import Kind, ScanFinding, as_list, as_mapping
@@ -73,6 +74,7 @@ class VulnerabilitySummary:
         unscanned: Artifacts, with the scan kind, that lack a scan the deployed version has.
         without_baseline: Artifacts whose deployed version has no comparable scan.
         without_package_scan: Artifacts whose only scan is a SARIF report that names no advisory.
+        with_unknown_scanners: Artifacts whose scan may have looked only for secrets or licenses.
         is_truncated: Whether a report was too long to compare in full.
     """
 
@@ -84,12 +86,14 @@ class VulnerabilitySummary:
     unscanned: list[str] = field(default_factory=list)
     without_baseline: list[str] = field(default_factory=list)
     without_package_scan: list[str] = field(default_factory=list)
+    with_unknown_scanners: list[str] = field(default_factory=list)
     is_truncated: bool = False
 
     @property
     def has_results(self) -> bool:
         """Whether there are any scan results to show."""
-        return bool(self.new or self.others or self.has_comparison or self.unscanned)
+        has_gaps = bool(self.unscanned or self.with_unknown_scanners)
+        return bool(self.new or self.others or self.has_comparison or has_gaps)
 
     @property
     def listed_count(self) -> int:
@@ -108,7 +112,9 @@ class VulnerabilitySummary:
     @property
     def has_nothing_new(self) -> bool:
         """Whether scans were compared, and every critical and high finding was part of that."""
-        return self.has_comparison and not self.new and all(row.is_deployed for row in self.others)
+        if not self.has_comparison or self.with_unknown_scanners:
+            return False
+        return not self.new and all(row.is_deployed for row in self.others)
 
     @property
     def suppressed(self) -> Mapping[str, list[VulnerabilityRow]]:
@@ -136,6 +142,9 @@ def summarize_vulnerabilities(
             deployed_report = _get_finished_report(context, running, kind) if running else None
             if release_report is None:
                 _append_if(summary.unscanned, f"{name} ({kind.title})", deployed_report is not None)
+                continue
+            if SCANNERS_UNKNOWN in release_report.facts:
+                summary.with_unknown_scanners.append(name)
                 continue
             rows = _build_rows(context, results, item, kind, release_report)
             listed.update(_iter_ids(rows))

@@ -39,6 +39,9 @@ from report_formats.sniffing import ReportPreview
 
 MAX_REPORT_BYTES: Final = 32 * 1024 * 1024
 MAX_FINDINGS: Final = 100_000
+_SCANNERS_UNKNOWN_NOTE: Final = (
+    "The report does not show which scanners ran. Add --list-all-pkgs=false."
+)
 _MAX_LISTED_FINDINGS: Final = 500
 _MAX_TABLE_ROWS: Final = 50
 _COUNTED_SEVERITIES: Final = (*SEVERITIES, UNKNOWN_SEVERITY)
@@ -224,7 +227,9 @@ class Vulnerabilities(Kind):
         return Inventory(findings=findings), is_complete
 
     def remark(self, facts: Facts, names: Collection[str]) -> str:
-        """Return the number of findings without a severity as a note, unless the gate reads it."""
+        """Return a note if the scanners are unknown, or the gate ignores findings without a severity."""
+        if SCANNERS_UNKNOWN in facts:
+            return _SCANNERS_UNKNOWN_NOTE
         if not facts.get("unknown") or {"unknown", "total"} & set(names):
             return ""
         return f"{facts['unknown']} more have no severity."
@@ -335,7 +340,7 @@ def _evaluate_outcome(scan: VulnerabilityScan, facts: Facts) -> tuple[EvidenceOu
     counts = [f"{facts[name]} {name}" for name in _COUNTED_SEVERITIES if facts[name]]
     summary = f"{scan.tool} found {', '.join(counts) or 'no known vulnerabilities'}."
     if scan.are_scanners_unknown:
-        summary += " The report does not show which scanners ran. Add --list-all-pkgs=false."
+        summary += f" {_SCANNERS_UNKNOWN_NOTE}"
     if scan.secrets:
         summary += f" It also found {scan.secrets} secret{'s'[: scan.secrets > 1]} in files."
     has_failed = facts["critical"] or facts["high"] or scan.secrets

@@ -42,6 +42,12 @@ def find_scan_warnings(scans: VulnerabilitySummary) -> Iterator[Reason]:
             "The packages of {artifacts} may not have been scanned.", artifacts=names
         )
         yield risk.with_link("#cr-flaws", "View scans")
+    if names := scans.with_unknown_scanners:
+        risk = Risk.MISSING_SCAN(
+            "The Trivy report of {artifacts} does not show that it looked for vulnerabilities.",
+            artifacts=names,
+        ).with_advice("Scan again with --list-all-pkgs=false.")
+        yield risk.with_link("#cr-flaws", "View scans")
     flaws = [row.flaw for rows in scans.suppressed.values() for row in rows]
     if ids := sorted({flaw.id for flaw in flaws if flaw.severity in SEVERE}):
         risk = Risk.SUPPRESSED_VULNERABILITY(

@@ -31,8 +31,10 @@ def test_passes_a_gate_and_names_the_remedy(world):
 
     request = world.request(world.release(version), world.production)
 
-    assert request.gate_results.get(name="scan").outcome == "pass"
-    assert "which scanners ran. Add --list-all-pkgs=false." in report.summary
+    result = request.gate_results.get(name="scan")
+    assert result.outcome == "pass"
+    for text in (report.summary, result.detail):
+        assert "which scanners ran. Add --list-all-pkgs=false." in text
 
 
 def test_is_unknown_without_another_scan(world, find):

@@ -12,6 +12,7 @@ from releases.actions.request_waiver import request_waiver
 from releases.actions.waive import waive_gate
 from releases.models import IndexedReport, Waiver
 from tests.deployments.inventory.reports import LOG4SHELL, deploy, trivy, upload, vex
+from tests.deployments.inventory.test_unknown_scanners import listing
 from tests.portal.pages.test_dashboard import STAGING, assert_health, get_grid
 from tests.portal.pages.test_inbox import get_sections
 
@@ -56,6 +57,36 @@ def test_a_code_scan_gives_no_all_clear_for_packages(world, as_):
         assert "The packages of payments-api may not have been scanned" in page
         assert "No new vulnerabilities" not in page
     assert "No new findings" in page
+
+
+@pytest.mark.parametrize("has_other_artifact", [False, True])
+def test_unknown_scanners_give_no_all_clear(world, as_, has_other_artifact):
+    deploy(world, trivy(LOG4SHELL))
+    versions = [world.version()]
+    upload(versions[0], listing())
+    if has_other_artifact:
+        deploy(world, trivy(), artifact="scanned")
+        versions.append(world.version("scanned"))
+        upload(versions[1], trivy())
+    request = world.request(world.release(*versions))
+
+    risk = "of payments-api does not show that it looked for vulnerabilities"
+    warnings = {"": risk, "risks/": risk, "?tab=evidence": "May not have been scanned"}
+    for path, warning in warnings.items():
+        page = get_page(as_("tom"), request, path)
+        assert warning in page
+        for all_clear in ("No new vulnerabilities", "1 fixed", "0 total"):
+            assert all_clear not in page
+
+
+def test_scan_with_known_scanners_removes_the_risk(world, as_):
+    deploy(world, trivy(LOG4SHELL))
+    upload(version := world.version(), listing(), name="secrets")
+    upload(version, trivy(), name="packages")
+    request = world.request(world.release(version))
+
+    assert "looked for vulnerabilities" not in get_page(as_("tom"), request)
+    assert "1 fixed" in get_page(as_("tom"), request, "?tab=evidence")
 
 
 def test_unscanned_environments_are_shown_beside_problems(world, as_):
