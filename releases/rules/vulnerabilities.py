@@ -132,37 +132,48 @@ def summarize_vulnerabilities(
     summary = VulnerabilitySummary()
     for item in sorted(context.items, key=lambda item: item.artifact_version.artifact.name):
         results = [result for result in gates if result.item == item]
-        version = item.artifact_version
-        name = version.artifact.name
-        running = context.applied_ids.get(version.artifact_id)
-        listed: set[str] = set()
-        covers_packages = []
-        for kind in get_scanner_kinds():
-            release_report = _get_finished_report(context, version.pk, kind)
-            deployed_report = _get_finished_report(context, running, kind) if running else None
-            if release_report is None:
-                _append_if(summary.unscanned, f"{name} ({kind.title})", deployed_report is not None)
-                continue
-            if SCANNERS_UNKNOWN in release_report.facts:
-                summary.with_unknown_scanners.append(name)
-                continue
-            rows = _build_rows(context, results, item, kind, release_report)
-            listed.update(_iter_ids(rows))
-            covers_packages.append(
-                kind.kind != "sarif" or any(VULNERABILITY_ID.search(row.flaw.id) for row in rows)
-            )
-            if deployed_report is None:
-                _append_if(summary.without_baseline, name, running is not None)
-                summary.new += rows
-            else:
-                _compare_reports(summary, kind, rows, release_report, deployed_report)
-        if covers_packages and not any(covers_packages):
-            summary.without_package_scan.append(name)
+        listed = _add_scans(summary, context, results, item)
         if has_inventory:
             summary.others += _build_unlisted_rows(context, results, item, listed)
     for rows in (summary.new, summary.others):
         rows.sort(key=lambda row: (bool(row.suppression), _get_severity_rank(row.flaw)))
     return summary
+
+
+def _add_scans(
+    summary: VulnerabilitySummary,
+    context: ChangeContext,
+    results: Sequence[GateResult],
+    item: ReleaseItem,
+) -> set[str]:
+    """Add one artifact's scans to the summary, and return the critical and high IDs that they list."""
+    version = item.artifact_version
+    name = version.artifact.name
+    running = context.applied_ids.get(version.artifact_id)
+    listed: set[str] = set()
+    covers_packages = []
+    for kind in get_scanner_kinds():
+        release_report = _get_finished_report(context, version.pk, kind)
+        deployed_report = _get_finished_report(context, running, kind) if running else None
+        if release_report is None:
+            _append_if(summary.unscanned, f"{name} ({kind.title})", deployed_report is not None)
+            continue
+        if SCANNERS_UNKNOWN in release_report.facts:
+            summary.with_unknown_scanners.append(name)
+            continue
+        rows = _build_rows(context, results, item, kind, release_report)
+        listed.update(_iter_ids(rows))
+        covers_packages.append(
+            kind.kind != "sarif" or any(VULNERABILITY_ID.search(row.flaw.id) for row in rows)
+        )
+        if deployed_report is None:
+            _append_if(summary.without_baseline, name, running is not None)
+            summary.new += rows
+        else:
+            _compare_reports(summary, kind, rows, release_report, deployed_report)
+    if covers_packages and not any(covers_packages):
+        summary.without_package_scan.append(name)
+    return listed
 
 
 def _iter_ids(rows: Sequence[VulnerabilityRow]) -> Iterator[str]:
