@@ -3,14 +3,14 @@
 Actions call these functions inside their own transaction, with the projects locked.
 """
 
-from django.db.models import Q, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.access.membership_events import build_membership_facts, build_private_member_fields
 from catalog.audit_events import CatalogEvent
 from catalog.grants import sync_grants
-from catalog.models import Deputy, Membership, Project, User, get_system_user
+from catalog.models import Deputy, Membership, Project, Team, User, get_system_user
 from common.db.raw_sql import fetch_rows
 
 _RELATED_FIELDS = (
@@ -38,6 +38,14 @@ def is_named_in_policy(person: User) -> bool:
     return bool(fetch_rows(_NAMED_IN_POLICY_SQL, {"username": person.username, "teams": teams}))
 
 
+def _has_left_team() -> Q:
+    """Match the delegations of a team's role whose absent user is no longer in that team."""
+    as_member = Team.members.through.objects.filter(
+        team=OuterRef("stands_for__team"), user=OuterRef("absence__person")
+    )
+    return Q(~Exists(as_member), stands_for__team__isnull=False)
+
+
 def find_delegations_to_start() -> "QuerySet[Deputy]":
     """Return the delegations whose absence has started but that have no membership yet."""
     now = timezone.now()
@@ -52,6 +60,7 @@ def find_delegations_to_start() -> "QuerySet[Deputy]":
             person__is_active=True,
         )
         .filter(Q(stands_for__expires_at=None) | Q(stands_for__expires_at__gt=now))
+        .exclude(_has_left_team())
         .select_related(*_RELATED_FIELDS)
         .order_by("pk")
     )
@@ -63,6 +72,7 @@ def find_delegations_to_end() -> "QuerySet[Deputy]":
         Q(absence__ended_at__isnull=False)
         | Q(absence__person__is_active=False)
         | Q(stands_for__ended_at__isnull=False)
+        | _has_left_team()
     )
     active = Deputy.objects.filter(has_ended, membership__isnull=False, membership__ended_at=None)
     return active.select_related(*_RELATED_FIELDS).order_by("pk")

@@ -21,7 +21,7 @@ class Delegation:
     """One role of an absent person (the principal), delegated for a period.
 
     Attributes:
-        source_membership: the principal's membership.
+        source_membership: the principal's membership, or their team's.
         membership: the delegate's copy of it; None if the delegate already has the role.
         is_revoked: whether the delegate's membership was removed before it was due to end.
     """
@@ -58,15 +58,15 @@ class Delegations:
             pending += principals
         return reached - {delegate}
 
-    def memberships_used_by(self, delegate: int, at: datetime) -> Iterator[int]:
-        """Yield the original memberships behind the roles delegated to the person at that time."""
+    def find_origins(self, delegate: int, at: datetime) -> Iterator[Delegation]:
+        """Yield the first delegation in each chain that gave the person a role at that time."""
         by_membership = {row.membership: row for row in self.rows}
         for delegation in self.held_by(delegate, at):
             link = delegation
             while not link.is_revoked and link.source_membership in by_membership:
                 link = by_membership[link.source_membership]
             if not link.is_revoked:
-                yield link.source_membership
+                yield link
 
 
 def _with_periods(delegates: QuerySet[Deputy]) -> QuerySet[Any]:

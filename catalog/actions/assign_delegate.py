@@ -22,7 +22,7 @@ def assign_delegate(absence: Absence, membership: Membership, *, person: User, b
     """Assign a delegate. The delegated role starts and ends automatically with the absence.
 
     Args:
-        membership: the absent user's membership. The delegate gets the same scope.
+        membership: the absent user's membership, or their team's. The delegate gets the same scope.
 
     Raises:
         NotPermitted: without ``manage_members`` in the project, or when assigning oneself.
@@ -41,7 +41,7 @@ def assign_delegate(absence: Absence, membership: Membership, *, person: User, b
         )
     if absence.ended_at is not None or absence.ends_at <= timezone.now():
         raise InvalidState("This absence has already ended.")
-    if membership.user_id != absence.person_id or membership.ended_at is not None:
+    if not membership.includes(absence.person) or membership.ended_at is not None:
         raise InvalidInput.for_field("membership", "The absent user does not have this role.")
     if not person.is_active or not person.is_person or person.pk == absence.person_id:
         raise InvalidInput.for_field("person", "Choose an active user other than the absent user.")

@@ -25,7 +25,7 @@ class DelegateSerializer(serializers.Serializer[Any]):
 
     person = serializers.CharField(source="person.username")
     membership = serializers.IntegerField(
-        source="stands_for_id", help_text="ID of the absent user's membership."
+        source="stands_for_id", help_text="ID of the absent user's or their team's membership."
     )
     project = serializers.CharField(source="stands_for.project.slug")
     role = serializers.CharField(source="stands_for.role.slug")

@@ -69,7 +69,7 @@ class Deputy(models.Model):
 
     absence = models.ForeignKey(Absence, models.CASCADE, related_name="deputies")
     stands_for = models.ForeignKey(Membership, models.PROTECT, related_name="deputies")
-    """The absent user's membership. The delegate's membership has the same scope and ends with it."""
+    """The absent user's membership, or their team's. The delegate's has the same scope and ends with it."""
     person = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     named_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     named_at = models.DateTimeField(null=True, blank=True)

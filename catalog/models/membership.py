@@ -165,6 +165,12 @@ class Membership(Confirmable):
     def __str__(self) -> str:
         return f"{self.user or self.team} as {self.role} in {self.project}"
 
+    def includes(self, user: "User") -> bool:
+        """Return whether this assigns the role to the user, directly or through the team."""
+        if self.team:
+            return self.team.members.filter(pk=user.pk).exists()
+        return self.user_id == user.pk
+
     @property
     def member_name(self) -> str:
         """The name of the user or team, for use in a message."""

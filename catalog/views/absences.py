@@ -6,16 +6,16 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from django import forms
-from django.db.models import Q
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 
+from catalog.access.affected_projects import get_user_project_ids
 from catalog.actions.assign_delegate import assign_delegate
 from catalog.actions.create_absence import create_absence
 from catalog.actions.end_absence import end_absence
 from catalog.errors import InvalidInput
 from catalog.forms.absences import AbsenceForm, DelegateForm
-from catalog.models import Absence, Deputy, Membership, Project, User
+from catalog.models import Absence, Deputy, Membership, User
 from catalog.permissions import Permission
 from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import Page, PageAction
@@ -29,6 +29,12 @@ class RoleCoverage:
     membership: Membership
     others: list[str]
     deputy: Deputy | None
+
+    @property
+    def title(self) -> str:
+        """The role, and the team through which the user has it."""
+        role, team = self.membership.role, self.membership.team
+        return f"{role.title} (team {team.name})" if team else role.title
 
 
 @dataclass(frozen=True)
@@ -48,11 +54,11 @@ def build_absence_coverage(
     absences = list(absences)
     absent_ids = {absence.person_id for absence in absences}
     for membership in memberships:
-        if membership.user_id is not None:
-            by_person[membership.user_id].append(membership)
         members = membership.team.members.all() if membership.team else [membership.user]
-        for person in members:
-            if person and person.pk not in absent_ids:
+        for person in filter(None, members):
+            if person.pk in absent_ids:
+                by_person[person.pk].append(membership)
+            else:
                 names_by_role[membership.project_id, membership.role_id][person.display_name] = None
     return [
         AbsenceCoverage(
@@ -93,8 +99,7 @@ class MyAbsencesPage(Page):
     def get_context(self) -> dict[str, Any]:
         """List the user's current and upcoming absences, and who can approve instead."""
         own_absences = Absence.objects.current_or_upcoming().filter(person=self.caller)
-        is_member = Q(memberships__user=self.caller, memberships__ended_at=None)
-        projects = Project.objects.filter(is_member)
+        projects = get_user_project_ids(self.caller)
         covers = build_absence_coverage(
             own_absences.prefetch_related("deputies__person"),
             get_active_memberships(projects) if own_absences else (),
@@ -162,7 +167,7 @@ class ProjectAbsencesPage(ProjectPage):
             roles=[
                 (
                     f"{cover.absence.pk}-{role.membership.pk}",
-                    f"{cover.absence.person.display_name}, {role.membership.role.title}",
+                    f"{cover.absence.person.display_name}, {role.title}",
                 )
                 for cover in covers
                 for role in cover.roles

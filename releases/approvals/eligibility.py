@@ -134,12 +134,12 @@ def find_approvers(
     roles = _get_roles_by_user(memberships.values())
     represents: dict[int, set[int]] = defaultdict(set)
     for person, time in times.items():
-        for membership_id in delegations.memberships_used_by(person, time):
-            membership = memberships.get(membership_id)
-            if membership and membership.user_id and membership.user_id in permitted:
+        for origin in delegations.find_origins(person, time):
+            membership, principal = memberships.get(origin.source_membership), origin.principal
+            if membership and principal in permitted and principal in membership.holders:
                 roles[person].add(membership.role)
                 if membership.may_approve:
-                    represents[person].add(membership.user_id)
+                    represents[person].add(principal)
     people = permitted | {
         approval.person_id: Approver(approval.person.username, approval.person.display_name)
         for approval in approvals
@@ -188,7 +188,7 @@ def _get_roles_by_user(memberships: Iterable[RoleGrant]) -> dict[int, set[str]]:
     """Return user ID → roles, granted directly or through a team."""
     roles: dict[int, set[str]] = defaultdict(set)
     for membership in memberships:
-        for user_id in [membership.user_id] if membership.user_id else membership.team_members:
+        for user_id in membership.holders:
             roles[user_id].add(membership.role)
     return roles
 

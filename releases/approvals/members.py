@@ -38,6 +38,11 @@ class RoleGrant(NamedTuple):
     may_approve: bool
     team_members: list[int]
 
+    @property
+    def holders(self) -> list[int]:
+        """The user, or the members of the team."""
+        return [self.user_id] if self.user_id else self.team_members
+
 
 class EnvironmentMembers(NamedTuple):
     """The input of ``find_approvers``."""

@@ -151,8 +151,7 @@ def _is_needed_by(membership: Membership, user: User) -> bool:
         or Permission.MANAGE_MEMBERS.codename not in membership.role.permissions
     ):
         return False
-    team = membership.team
-    return team.members.filter(pk=user.pk).exists() if team else membership.user_id == user.pk
+    return membership.includes(user)
 
 
 def _get_limits(values: dict[str, Any]) -> dict[str, Any]:
