@@ -11,6 +11,7 @@ from catalog.db.locking import lock_projects, lock_row
 from catalog.errors import InvalidState
 from catalog.models import Membership, Team, User
 from catalog.permissions import GlobalPermission, require_global_permission
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.governance import Safeguard, governed
 
 
@@ -44,8 +45,9 @@ def retire_team(team: Team, *, by: User) -> Team:
 
 
 def _end_roles(team: Team, by: User) -> None:
-    """The team is empty, so no user's permissions change."""
-    lock_projects(get_team_project_ids(team))
+    """The team is empty, so no user's permissions change. Blocked requests get another next step."""
+    for project in lock_projects(get_team_project_ids(team)):
+        enqueue_task(REEVALUATE_PROJECT_TASK, project.pk)
     roles = Membership.objects.filter(team=team, ended_at=None).select_related("project", "role")
     for membership in roles.order_by("project", "pk"):
         membership.ended_at = timezone.now()

@@ -8,7 +8,7 @@ from django.db.models import QuerySet, prefetch_related_objects
 
 from catalog.access.delegations import Delegations, load_delegations
 from catalog.access.issuers import find_issuers
-from catalog.models import ArtifactVersion, ConfigChange, User, UserKind
+from catalog.models import ArtifactVersion, ConfigChange, Team, User, UserKind
 from catalog.permissions import Permission, has_permission
 from common.db.compiled_query import compiled_query
 from releases.approvals.duties.involvement import (
@@ -235,6 +235,11 @@ class PeopleFacts(FactGroup):
         return load_members(
             self._change.environment, rules, self.involvement.delegations, reviewers
         )
+
+    def find_retired_teams(self, rules: Iterable[ApprovalRule]) -> list[str]:
+        """Return the slugs of the retired teams that the rules name. Runs no query if they name none."""
+        named = Team.objects.filter(slug__in={slug for rule in rules for slug in rule.teams})
+        return list(named.exclude(retired_at=None).values_list("slug", flat=True))
 
 
 @compiled_query()
