@@ -70,9 +70,12 @@ def assess_independence(authorship: Authorship) -> IndependenceResult:
     unreviewed = get_user_ids(party for party in judged if not _is_reviewed(party, origins))
     if has_two:
         unreviewed.difference_update(authorship.get("cross_reviewed", ()))
-    has_own_approval = any(people[pk] & unreviewed for pk in approvers)
-    has_spare = has_two and (
-        len(decisions) > authorship["required"] or authorship["needs_two_people"]
+    impartial = [pk for pk in approvers if people[pk].isdisjoint(unreviewed)]
+    has_own_approval = len(impartial) < len(approvers)
+    # An author who approved as a delegate does not spoil the absent user's own approval.
+    is_met_without_authors = len(impartial) >= max(authorship["required"], 1)
+    has_spare = is_met_without_authors or (
+        has_two and (len(decisions) > authorship["required"] or authorship["needs_two_people"])
     )
     is_self_approved = (has_own_approval and not has_spare) or any(
         pk in authorship["excluded"] for pk in approvers

@@ -130,6 +130,19 @@ def test_erasure_leaves_no_name_or_address_and_changes_no_result(is_corrected):
     )
 
 
+def test_absent_users_own_approval_is_independent_after_the_author_approved_as_their_delegate():
+    team = Team(roles=[("dora", "viewer")])
+    change = propose(team.ann, "release-manager", team.dora, by=team.admin)
+    approve_config_change(change, by=team.ann)
+    request = team.request(team.build("dora"))
+    assert team.approve(request, team.dora) == "awaiting_approval"
+    team.approve(request, team.ann)
+    team.ship(request)
+
+    [row] = read_rows()
+    assert (row.independent, row.exceptions) == ("yes", [])
+
+
 def test_approval_by_an_authors_delegate_is_noted_as_cross_review():
     team = Team(3, roles=[("dora", "viewer")])
     change = propose(team.ann, "release-manager", team.dora, by=team.admin)
