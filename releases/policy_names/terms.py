@@ -45,6 +45,10 @@ class Term:
     rule: str
     selector: GateArtifactSelector
 
+    @property
+    def is_license(self) -> bool:
+        return self.kind in {TermKind.ALLOWED_LICENSE, TermKind.DENIED_LICENSE}
+
 
 @dataclass(frozen=True)
 class _Section:

@@ -95,6 +95,13 @@ def test_precedence(declared, allow, deny, verdict):
         ("GPL-2.0-only WITH Clsspath", "not an SPDX exception"),
         ("MPL", "Did you mean MPL-*?"),
         ("Acme EULA", "LicenseRef-Acme-EULA"),
+        ("AGLP-*", "Did you mean AGPL?"),
+        ("BSL", "BUSL-1.1 (Business Source) or BSL-1.0 (Boost)"),
+        ("GPL-4.0", "Did you mean GPL-"),
+        ("UNLICENSED", "is not an SPDX license. For a custom"),
+        ("NOASSERTION", "the setting for unknown licenses"),
+        ("LicenseRef-NOASSERTION", "the setting for unknown licenses"),
+        ("none", "the setting for unknown licenses"),
     ],
 )
 def test_unknown_license_is_a_mistake_with_a_suggestion(name, advice):
