@@ -100,7 +100,7 @@ class FeedSettings(models.Model):
     def is_kev_unknown(self) -> bool:
         """Whether a vulnerability may be known exploited although no match shows it."""
         current = {feed.name for feed in self.feeds if feed.status == FeedStatus.CURRENT}
-        return self.enabled and KEV not in current
+        return not self.enabled or KEV not in current
 
     @classmethod
     def load(cls) -> "FeedSettings":

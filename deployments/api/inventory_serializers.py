@@ -138,7 +138,7 @@ class InventorySerializer(serializers.Serializer[Any]):
         help_text="Whether reports are being indexed after an upgrade, so that matches may be missing."
     )
     exploited_unknown = serializers.BooleanField(
-        help_text="Whether the KEV feed is not current, so that `known_exploited: false` means unknown."
+        help_text="Whether the KEV feed is off or not current. `known_exploited: false` then means unknown."
     )
     other_versions = InventoryOtherVersionSerializer(
         many=True, help_text="For packages that run, but in no matching version."

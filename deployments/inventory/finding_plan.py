@@ -29,6 +29,7 @@ class FindingChange(NamedTuple):
         urgent: the current match, if there is one.
         acceptance: the finding whose accepted risk covers this one.
         reason: why it is resolved.
+        successors: the newer versions whose fix cannot be confirmed, if they have changed.
     """
 
     finding: Finding | None
@@ -36,6 +37,7 @@ class FindingChange(NamedTuple):
     urgent: UrgentVulnerability | None = None
     acceptance: Finding | None = None
     reason: str = ""
+    successors: list[str] | None = None
 
 
 class FindingPlanner:
@@ -71,8 +73,18 @@ class FindingPlanner:
                 continue
             if reason := exclusion or self._explain_end(finding):
                 yield FindingChange(finding, FindingState.SETTLED, reason=reason)
-            elif finding.state == FindingState.ACCEPTED and not self._is_accepted(finding):
-                yield FindingChange(finding, FindingState.OPEN)
+            else:
+                yield from self._plan_unconfirmed(finding)
+
+    def _plan_unconfirmed(self, finding: Finding) -> Iterator[FindingChange]:
+        """The finding has no match any more, but nothing shows a fix."""
+        is_expired = finding.state == FindingState.ACCEPTED and not self._is_accepted(finding)
+        state = FindingState.OPEN if is_expired else FindingState(finding.state)
+        successors = self._resolver.list_successors(finding)
+        if successors != finding.facts.get("successors", []):
+            yield FindingChange(finding, state, successors=successors)
+        elif is_expired:
+            yield FindingChange(finding, state)
 
     def _is_accepted(self, finding: Finding) -> bool:
         return finding.accepted_until is not None and finding.accepted_until > self.now

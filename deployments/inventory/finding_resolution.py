@@ -62,6 +62,13 @@ class FindingResolver:
         """Return the result for each of the finding's artifacts that still runs."""
         return [self._check_artifact(item, finding) for item in self._get_items(finding)]
 
+    def list_successors(self, finding: Finding) -> list[str]:
+        """Return the versions that replaced the finding's, and whose fix cannot be confirmed."""
+        affected = {artifact["version_id"] for artifact in finding.facts["artifacts"]}
+        unconfirmed = [row.item for row in self.check(finding) if not row.is_resolved]
+        newer = [item for item in unconfirmed if item.version_id not in affected]
+        return sorted({f"{item.artifact} {item.version}" for item in newer})
+
     def is_withdrawn(self, finding: Finding) -> bool:
         """Return whether its advisories are withdrawn, unless a release's end can be the cause."""
         gaps = {

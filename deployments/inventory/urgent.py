@@ -1,6 +1,6 @@
 """The matches that open a finding: known exploited, malware, or critical with a fix."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
 from typing import Any
@@ -94,6 +94,16 @@ def find_urgent(running: RunningVulnerabilities, environment_id: int) -> list[Ur
                 )
                 group.artifacts.setdefault(item, []).append(match)
     return [urgent[key] for key in sorted(urgent)]
+
+
+def describe_unconfirmed(facts: Mapping[str, Any], environment: str) -> str:
+    """Return the text of a finding that has no current match and no confirmed fix."""
+    artifacts = join_first([f"{row['name']} {row['version']}" for row in facts["artifacts"]], 3)
+    found = f"{facts['vulnerability']} was found in {facts['package']} in {artifacts}"
+    if successors := facts["successors"]:
+        replacement = join_first(successors, 3)
+        return f"{found}. The fix is not confirmed for {replacement} in {environment}."
+    return f"{found}, running in {environment}."
 
 
 def _describe_fixes(matches: Iterable[FeedMatch]) -> str:

@@ -49,7 +49,8 @@ class InventoryPage(Page):
         context: dict[str, Any] = {"form": self.form}
         if not self.form.is_valid():
             return context
-        context["kev_notice"] = KEV_MESSAGE if FeedSettings.load().is_kev_unknown else ""
+        feeds = FeedSettings.load()
+        context["kev_notice"] = KEV_MESSAGE if feeds.enabled and feeds.is_kev_unknown else ""
         with self.open_inventory() as scope:
             if self.form.cleaned_data["query"] is None:
                 return context | self._describe_overview(scope)

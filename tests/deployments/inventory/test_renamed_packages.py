@@ -5,6 +5,7 @@ import io
 
 import pytest
 
+from deployments.advisories.models import FeedSettings
 from tests.deployments.advisories.mirror import record
 from tests.deployments.inventory.feeds import FIXED_LOG4J, advisory, publish, run_workers, ship
 from tests.deployments.inventory.reports import (
@@ -131,10 +132,12 @@ def test_scratch_image_closes_a_finding_if_the_sbom_shows_it(world, mirror, clie
     assert get_states() == ["settled"]
 
 
-def test_export_shows_that_exploitation_is_unknown(world, mirror, client):
+@pytest.mark.parametrize("uses_feeds", [True, False])
+def test_export_shows_that_exploitation_is_unknown(world, mirror, client, uses_feeds):
     ship(world, sbom(LOG4J))
     mirror.responses["/kev.json"] = 403, {}, b""
     publish(mirror, advisory())
+    FeedSettings.objects.update(enabled=uses_feeds)
     client.force_login(world.sofia)
 
     response = client.get("/inventory/export.csv", {"vulnerability": LOG4SHELL})
