@@ -1,5 +1,7 @@
 """Assign a delegate for an absent user's role."""
 
+from typing import Final
+
 from django.utils import timezone
 
 from audit.recording.data_subjects import PersonalText
@@ -15,9 +17,11 @@ from catalog.protection.review import reviewed_action
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.governance import Safeguard, governed
 
+ASSIGN_DELEGATE_ACTION: Final = "name_deputy"
+
 
 @governed(Safeguard.SECOND_PERSON)
-@reviewed_action("name_deputy")
+@reviewed_action(ASSIGN_DELEGATE_ACTION)
 def assign_delegate(absence: Absence, membership: Membership, *, person: User, by: User) -> Deputy:
     """Assign a delegate. The delegated role starts and ends automatically with the absence.
 

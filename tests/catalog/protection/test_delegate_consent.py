@@ -8,6 +8,7 @@ from django.utils import timezone
 from catalog.actions.assign_delegate import assign_delegate
 from catalog.actions.create_absence import create_absence
 from catalog.actions.decide_config_change import approve_config_change, reject_config_change
+from catalog.actions.end_absence import end_absence
 from catalog.actions.end_membership import end_membership
 from catalog.errors import NotPermitted
 from catalog.models import Deputy, Membership
@@ -55,6 +56,15 @@ def test_absent_person_consents_from_their_inbox(team, name, role):
     assert "superuser" not in browser.get(change.get_absolute_url()).text
     browser.post(f"{change.get_absolute_url()}approve/")
     assert Deputy.objects.get().person == team.ben
+
+
+def test_proposal_is_closed_when_the_absence_ends(team):
+    change = propose(team.sam, "security", team.ben, by=team.pat)
+    other = propose(team.ann, "release-manager", team.ben, by=team.pat)
+    end_absence(team.sam.absences.get(), by=team.sam)
+    change.refresh_from_db()
+    other.refresh_from_db()
+    assert (change.state, other.state) == ("outdated", "pending")
 
 
 def test_absent_person_can_refuse(team):
