@@ -11,6 +11,7 @@ from releases.policy_names.terms import Term, TermKind
 from report_formats.facts.licenses import (
     CUSTOM_LICENSE_PREFIX,
     NO_ASSERTION,
+    find_spdx_ids,
     get_spdx_ids,
     resolve_list_entry,
     split_list_entry,
@@ -68,8 +69,7 @@ def _suggest_license(name: str) -> str:
         return f" Did you mean {name}-*?"
     family = name.partition("-")[0].upper()
     if family in _GNU_FAMILIES:
-        same_family = resolve_list_entry(f"{family}-*", is_denied=False)
-        return suggest_spelling(name, same_family) or f" Did you mean {family}-*?"
+        return suggest_spelling(name, find_spdx_ids(family)) or f" Did you mean {family}-*?"
     return suggest_spelling(name, [*sorted(get_spdx_ids()), *_GNU_FAMILIES])
 
 

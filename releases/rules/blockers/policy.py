@@ -17,8 +17,7 @@ from releases.rules.gates.gate_finding import GateFinding
 
 _NAMED_USERS_HINT: Final = "For a rule without roles, add a user to the rule or to its team."
 _RETIRED_TEAM_HINT: Final = (
-    "A rule names a retired team: {teams}. Ask a policy editor to name other approvers, and activate "
-    "the new version."
+    "Ask a policy editor to replace the retired team ({teams}), and activate the new version."
 )
 _FIRST_RELEASE_HINT: Final = (
     "A first release includes the whole history. If the service already runs, register a new version with "

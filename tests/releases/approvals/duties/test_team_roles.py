@@ -56,7 +56,8 @@ def test_delegate_is_assigned_on_the_page_and_approves_for_the_team(
     scene.use_policy(approvals=[DBA_RULE])
     absence, request = start_absence(frank), scene.request()
     client.force_login(frank)
-    assert "Security (team DBAs) in" in client.get(reverse("catalog:my-absences")).text
+    page = client.get(reverse("catalog:my-absences")).text
+    assert "Security (team DBAs) in" in page and "can still need a delegate" in page
     client.force_login(scene.admin)
     form = {"role": f"{absence.pk}-{membership.pk}", "person": "vera"}
     url = reverse("catalog:name-deputy", args=[scene.project.slug])
@@ -123,5 +124,5 @@ def test_blocker_names_a_retired_team(scene, membership, frank):
     retire_team(membership.team, by=scene.admin)
 
     [blocker] = refresh(request).blocking
-    assert "A rule names a retired team: dba. Ask a policy editor" in blocker
+    assert "Ask a policy editor to replace the retired team (dba)" in blocker
     assert "add a user" not in blocker
