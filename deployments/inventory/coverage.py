@@ -88,6 +88,6 @@ def _iter_report_gaps(report: Report, now: datetime) -> Iterator[Doubt]:
         message = f"The file of the {noun} is no longer readable, so only part of it is indexed."
         yield Doubt("incomplete", f"{message} Upload it again.")
     if report.outcome not in _USABLE_OUTCOMES:
-        yield Doubt("inconclusive", f"The {noun} is empty or inconclusive.")
+        yield Doubt("inconclusive", f"The {noun} is empty or inconclusive. Upload a complete one.")
     if report.valid_until is not None and report.valid_until <= now:
         yield Doubt("expired", f"The {noun} has expired.")

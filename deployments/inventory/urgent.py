@@ -71,14 +71,13 @@ class UrgentVulnerability:
     def describe(self, place: str) -> str:
         """Name the vulnerability, the package, where it is, and the fix."""
         match, matches = self.match, [row for rows in self.artifacts.values() for row in rows]
-        label = "known exploited" if match.is_exploited else "critical"
+        label = _get_label(is_malware=match.is_malware, is_exploited=match.is_exploited)
         versions = join_first(sorted({row.version for row in matches}), 3)
         advice = "Remove the package." if match.is_malware else "No fix is available."
         if fixes := _describe_fixes(matches):
             advice = f"Fixed in {fixes}."
         return (
-            f"{match.name} ({'malware' if match.is_malware else label}) affects "
-            f"{match.source_package} {versions} in {place}. {advice}"
+            f"{match.name} ({label}) affects {match.source_package} {versions} in {place}. {advice}"
         )
 
 
@@ -96,14 +95,23 @@ def find_urgent(running: RunningVulnerabilities, environment_id: int) -> list[Ur
     return [urgent[key] for key in sorted(urgent)]
 
 
+def describe_origin(facts: Mapping[str, Any]) -> str:
+    """Name a finding's vulnerability and where it was found, without saying what runs now."""
+    artifacts = join_first([f"{row['name']} {row['version']}" for row in facts["artifacts"]], 3)
+    label = _get_label(is_malware=facts["malware"], is_exploited=facts["known_exploited"])
+    return f"{facts['vulnerability']} ({label}) was found in {facts['package']} in {artifacts}."
+
+
 def describe_unconfirmed(facts: Mapping[str, Any], environment: str) -> str:
     """Return the text of a finding that has no current match and no confirmed fix."""
-    artifacts = join_first([f"{row['name']} {row['version']}" for row in facts["artifacts"]], 3)
-    found = f"{facts['vulnerability']} was found in {facts['package']} in {artifacts}"
-    if successors := facts["successors"]:
-        replacement = join_first(successors, 3)
-        return f"{found}. The fix is not confirmed for {replacement} in {environment}."
-    return f"{found}, running in {environment}."
+    versions = join_first(facts["successors"], 3) or "the version"
+    return f"{describe_origin(facts)} The fix is not confirmed for {versions} in {environment}."
+
+
+def _get_label(*, is_malware: bool, is_exploited: bool) -> str:
+    if is_malware:
+        return "malware"
+    return "known exploited" if is_exploited else "critical"
 
 
 def _describe_fixes(matches: Iterable[FeedMatch]) -> str:
