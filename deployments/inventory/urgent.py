@@ -96,7 +96,7 @@ def find_urgent(running: RunningVulnerabilities, environment_id: int) -> list[Ur
 
 
 def describe_origin(facts: Mapping[str, Any]) -> str:
-    """Name a finding's vulnerability and where it was found, without saying what runs now."""
+    """Return a sentence about the vulnerability and the versions in which it was found."""
     artifacts = join_first([f"{row['name']} {row['version']}" for row in facts["artifacts"]], 3)
     label = _get_label(is_malware=facts["malware"], is_exploited=facts["known_exploited"])
     return f"{facts['vulnerability']} ({label}) was found in {facts['package']} in {artifacts}."
