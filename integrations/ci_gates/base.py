@@ -4,6 +4,7 @@ from abc import ABC
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
+from enum import Enum, auto
 from typing import Any, ClassVar, Literal
 
 from catalog.errors import InvalidInput
@@ -42,6 +43,15 @@ class RunOutcome:
 
     result: Literal["succeeded", "failed", "errored"]
     status: str
+
+
+class JobState(Enum):
+    """Whether a job has passed the gate. ``WAITING`` may be for another rule or a reviewer."""
+
+    UNKNOWN = auto()
+    WAITING = auto()
+    STARTED = auto()
+    NEVER_STARTED = auto()
 
 
 @dataclass(frozen=True)
@@ -130,6 +140,15 @@ class CiSystemAdapter(ABC):
             IntegrationError: the system is unavailable, or denies access.
         """
         raise NotImplementedError
+
+    def fetch_job_state(self, connection: GateConnection, request: GateRequest) -> JobState:
+        """Find out what became of a job whose approval may have arrived without a response.
+
+        Raises:
+            EndpointGone: the system no longer knows the run.
+            TransientError: the system is unavailable.
+        """
+        return JobState.UNKNOWN
 
     def uses_callback(self, request: GateRequest) -> bool:
         """Return whether the decision is sent by callback instead of being polled by the job."""

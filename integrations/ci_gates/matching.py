@@ -64,7 +64,10 @@ def _find_candidates(gate_request: GateRequest) -> list[ChangeRequest]:
         return [row for row in named if row.environment_id == gate_request.environment_id]
     if not gate_request.commit or gate_request.environment_id is None:
         return []
-    return _load_by_commit(gate_request.environment_id, gate_request.commit)[:5]
+    candidates = _load_by_commit(gate_request.environment_id, gate_request.commit)[:5]
+    if number := _find_dispatched_request(gate_request):
+        return [row for row in candidates if row.number == number]
+    return candidates
 
 
 @compiled_query("project", "environment", "release")
@@ -90,11 +93,30 @@ def _describe_no_match(gate_request: GateRequest) -> str:
         return f"CR-{gate_request.asked_for} does not exist for {gate_request.named}."
     if not gate_request.commit:
         return "The pipeline did not specify a change request or a commit."
+    if number := _find_dispatched_request(gate_request):
+        return (
+            f"Gatehouse started this run for CR-{number}, but the CI gate sees only the branch's "
+            f"commit. Remove the CI gate from {gate_request.named}: gatehouse deploy asks for "
+            "clearance itself."
+        )
     return (
         f"No change request for {gate_request.named} contains an artifact built from commit "
         f"{gate_request.commit[:12]}. Register the artifact, create a release and submit a change "
         "request."
     )
+
+
+def _find_dispatched_request(gate_request: GateRequest) -> int | None:
+    """Return the request for which a trigger started a run that the CI system is holding.
+
+    The CI system reports the commit of the trigger's branch, which can belong to another request.
+    """
+    if gate_request.asked_by_id or not gate_request.run:
+        return None
+    started = ChangeRequest.objects.filter(
+        environment=gate_request.environment_id, dispatch__run_id=gate_request.run
+    )
+    return started.values_list("number", flat=True).first()
 
 
 def _build_match(gate_request: GateRequest, request: ChangeRequest) -> GateMatch:

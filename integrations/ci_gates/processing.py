@@ -9,7 +9,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from integrations.ci_gates.actions.record_gate_request import record_gate_request
-from integrations.ci_gates.base import CiSystemAdapter
+from integrations.ci_gates.base import CiSystemAdapter, JobState
 from integrations.ci_gates.decisions import (
     decide_gate_request,
     evaluate_due_requests,
@@ -88,7 +88,13 @@ def _process_request(
         return
     if not system.uses_callback(request):
         return  # the job polls; a canceled job must not use up an approval
+    job_state = JobState.UNKNOWN
     try:
+        if request.has_claimed:  # an approval may have arrived, although its response did not
+            job_state = system.fetch_job_state(connection, request)
+        if job_state is JobState.STARTED:
+            _record_lost_approval(request)
+            return
         evaluate_due_requests(request)
         with transaction.atomic(durable=True):
             locked = GateRequest.objects.select_for_update()
@@ -99,9 +105,18 @@ def _process_request(
         else:
             _send_decision(system, connection, request, match)
     except EndpointGone as error:
+        if job_state is JobState.WAITING:
+            return  # it takes no decision, but can still start, so it keeps the approval
         with transaction.atomic(durable=True):
             release_approval(request)
             request.end(GateState.EXPIRED, error.message)
+
+
+@transaction.atomic(durable=True)
+def _record_lost_approval(request: GateRequest) -> None:
+    """The job was cleared when it claimed the approval. A later freeze cannot hold it back."""
+    match = GateMatch("The job has started.", request.change_request, approved=True)
+    record_gate_decision(request, match, format_gate_message(match))
 
 
 def _reject_before_timeout(

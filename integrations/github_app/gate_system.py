@@ -18,6 +18,7 @@ from integrations.ci_gates.base import (
     CiSystemAdapter,
     ConnectionCheck,
     GateRequestInput,
+    JobState,
     RunOutcome,
 )
 from integrations.ci_gates.errors import WebhookRejected
@@ -40,6 +41,8 @@ from integrations.outbound.text import truncate_text
 _MAX_COMMENT_LENGTH: Final = 1000
 _NOT_PENDING_STATUSES: Final = (404, 410, 422)
 """The run was deleted or canceled, or a user has already decided."""
+_STARTED_STATES: Final = frozenset({"queued", "in_progress", "success", "inactive"})
+"""A job's deployment is ``waiting`` until it has passed all protection rules."""
 _PERMISSIONS: Final = {"actions": "read", "deployments": "write"}
 
 
@@ -95,23 +98,16 @@ class GitHub(CiSystemAdapter):
 
         A canceled job also has the status ``failure``, so the run's conclusion tells them apart.
         """
-        run_url = request.answer["url"].rpartition("/")[0]
-        deployment_url = (
-            f"{run_url.rpartition('/actions/runs/')[0]}/deployments/{request.external_id}"
-        )
-        with _use_token(connection, request, {"actions": "read", "deployments": "read"}) as token:
-            # The run comes first: if it has ended, the statuses read after it are complete.
-            run = _get(run_url, token)
-            has_deployment = request.external_id.isdecimal()
-            statuses = (
-                _get(f"{deployment_url}/statuses?per_page=100", token) if has_deployment else []
-            )
-        try:
-            states = {status["state"] for status in statuses}
-            conclusion = str(run["conclusion"]) if run["status"] == "completed" else ""
-        except (LookupError, TypeError) as error:
-            raise TransientError("The response does not describe a workflow run.") from error
-        return _decide_outcome(states, conclusion)
+        return _decide_outcome(*_fetch_job(connection, request))
+
+    def fetch_job_state(self, connection: GateConnection, request: GateRequest) -> JobState:
+        """GitHub rejects a repeated approval like one for a canceled run, so read the run instead."""
+        states, conclusion = _fetch_job(connection, request)
+        if states & _STARTED_STATES or conclusion == "success":
+            return JobState.STARTED
+        if conclusion or states & {"failure", "error"}:
+            return JobState.NEVER_STARTED
+        return JobState.WAITING
 
     def _post(
         self,
@@ -129,6 +125,23 @@ class GitHub(CiSystemAdapter):
                 gone=gone,
                 hidden=[token],
             )
+
+
+def _fetch_job(connection: GateConnection, request: GateRequest) -> tuple[set[str], str]:
+    """Return the states that the job's deployment has had, and the run's conclusion if it has ended."""
+    run_url = request.answer["url"].rpartition("/")[0]
+    deployment_url = f"{run_url.rpartition('/actions/runs/')[0]}/deployments/{request.external_id}"
+    with _use_token(connection, request, {"actions": "read", "deployments": "read"}) as token:
+        # The run comes first: if it has ended, the statuses read after it are complete.
+        run = _get(run_url, token)
+        has_deployment = request.external_id.isdecimal()
+        statuses = _get(f"{deployment_url}/statuses?per_page=100", token) if has_deployment else []
+    try:
+        states = {status["state"] for status in statuses}
+        conclusion = str(run["conclusion"]) if run["status"] == "completed" else ""
+    except (LookupError, TypeError) as error:
+        raise TransientError("The response does not describe a workflow run.") from error
+    return states, conclusion
 
 
 def _decide_outcome(states: set[str], conclusion: str) -> RunOutcome | None:

@@ -27,6 +27,8 @@ APP_ID, INSTALLATION_ID, WEBHOOK_SECRET = 4711, 9, "webhook-secret-of-the-app"
 REQUIRED = {
     "actions/review-custom-gates-for-run": ("deployments", "write"),
     "actions/get-workflow-run": ("actions", "read"),
+    "actions/create-workflow-dispatch": ("actions", "write"),
+    "actions/list-workflow-runs": ("actions", "read"),
     "repos/list-deployments": ("deployments", "read"),
     "repos/create-deployment": ("deployments", "write"),
     "repos/list-deployment-statuses": ("deployments", "read"),
@@ -70,10 +72,14 @@ class FakeGitHub:
         self.permissions = dict.fromkeys(("actions", "contents", "issues", "pull_requests"), "read")
         self.permissions |= {"deployments": "write", "statuses": "write"}
         self.token_lifetime = timedelta(hours=1)
+        self.loses_response_to = set()
+        """Operations whose next call takes effect, but gets a proxy's 502."""
         self.limit_resets_at = None
         """The Unix time until which installation tokens have no requests left."""
         self.tokens, self.pending, self.deliveries, self.calls = {}, set(), [], []
         self.responses = {"repos/get": {"id": 7}, "pulls/list": [], "repos/list-deployments": []}
+        self.responses["actions/create-workflow-dispatch"] = {"workflow_run_id": 5001}
+        self.show_job("waiting")
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), self._build_handler())
         self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
         self.api_url = f"{self.url}/api/v3"
@@ -102,6 +108,12 @@ class FakeGitHub:
             },
             "installation": {"id": INSTALLATION_ID},
         }
+
+    def show_job(self, *states, conclusion=None):
+        """Set the statuses of a job's deployment, and its run's conclusion if that has ended."""
+        run = {"status": "completed" if conclusion else "in_progress", "conclusion": conclusion}
+        self.responses["actions/get-workflow-run"] = run
+        self.responses["repos/list-deployment-statuses"] = [{"state": state} for state in states]
 
     def log_delivery(self, payload, status_code, *, guid=None, age=timedelta()):
         number = len(self.deliveries) + 1
@@ -170,8 +182,14 @@ class FakeGitHub:
             data = self._run(name, params, body, headers)
         for item in data if isinstance(data, list) else [data]:
             assert item.keys() <= set(operation["fields"]), name
-        self.calls.append((name, body))
+        self._accept(name, body)
         return operation["status"], data
+
+    def _accept(self, name, body):
+        self.calls.append((name, body))
+        if name in self.loses_response_to:
+            self.loses_response_to.remove(name)
+            raise Rejected(502, "Bad Gateway")
 
     def _check_jwt(self, token):
         # "Generating a JSON Web Token (JWT) for a GitHub App": RS256, at most ten minutes.

@@ -18,6 +18,7 @@ from integrations.github_app.gate_system import SYSTEM
 from integrations.github_app.models import GitHubApp
 from integrations.github_app.notifier_job import JOB
 from integrations.outbound.client import TransientError
+from releases.actions.lock_environment import lock_environment
 from tests import factories
 from tests.integrations.github_app.helpers import (
     COMMIT,
@@ -50,10 +51,12 @@ def test_rate_limit_is_awaited_with_the_same_token(world, github, assignment):
     process_gate_connection(assignment.connection_id)
     gates = GateConnection.objects.filter(pk=assignment.connection_id)
     assert gates.get().not_before >= resets_at
-    tokens, github.limit_resets_at = len(github.tokens), None
+    github.limit_resets_at = None
     gates.update(not_before=timezone.now())
     process_gate_connection(assignment.connection_id)
-    assert (GateRequest.objects.get().state, len(github.tokens)) == ("approved", tokens)
+    requested = [body["permissions"] for body in github.received(CREATE_TOKEN)]
+    assert GateRequest.objects.get().state == "approved"
+    assert requested.count({"deployments": "write"}) == 1
 
 
 def test_repository_id_chooses_among_forty_projects(world, github, app, assignment):
@@ -125,6 +128,53 @@ def test_canceled_job_does_not_use_the_approval(world, github, assignment):
     assert [row.state for row in GateRequest.objects.order_by("pk")] == ["expired", "approved"]
 
 
+def retry(assignment):
+    GateConnection.objects.update(not_before=None)
+    process_gate_connection(assignment.connection_id)
+
+
+@pytest.fixture
+def lost_approval(world, github, assignment):
+    """GitHub has accepted the approval of run 5001, but its response was lost."""
+    request = world.approve(submit(world))
+    deliver(github.start_job(COMMIT))
+    github.loses_response_to.add(REVIEW)
+    process_gate_connection(assignment.connection_id)
+    assert not github.pending and GateRequest.objects.get().state == "waiting"
+    return request
+
+
+@pytest.mark.parametrize("is_locked", [False, True])
+def test_job_that_started_after_a_lost_response_keeps_the_approval(
+    world, github, assignment, lost_approval, is_locked
+):
+    if is_locked:
+        lock_environment(world.staging, reason="Incident", by=factories.admin())
+    retry(assignment)  # another rule or a reviewer still holds the job
+    assert GateRequest.objects.get().has_claimed
+
+    github.show_job("in_progress", "queued", "waiting")
+    deliver(github.start_job(COMMIT, run=5002))
+    retry(assignment)
+    assert [row.state for row in GateRequest.objects.order_by("pk")] == ["approved", "rejected"]
+
+    github.show_job("success", "in_progress", conclusion="success")
+    GateConnection.objects.update(looked_at=None)
+    retry(assignment)
+    lost_approval.refresh_from_db()
+    assert lost_approval.state == "deployed"
+
+
+def test_job_that_was_canceled_after_a_lost_response_frees_the_approval(
+    github, assignment, lost_approval
+):
+    github.show_job("failure", "waiting", conclusion="cancelled")
+    retry(assignment)
+    deliver(github.start_job(COMMIT, run=5002))
+    retry(assignment)
+    assert [row.state for row in GateRequest.objects.order_by("pk")] == ["expired", "approved"]
+
+
 def test_token_is_renewed_before_it_expires_and_not_shared_with_another_key(github):
     def get_token(key="app"):
         app = AppCredentials(github.api_url, str(APP_ID), get_private_key(key)[0])
@@ -163,9 +213,7 @@ def test_outcome_follows_the_jobs_deployment_status(github, assignment):
         (["failure"], "cancelled", RunOutcome("errored", "cancelled")),
         (["in_progress"], "timed_out", RunOutcome("errored", "timed_out")),
     ]:
-        run = {"status": "completed" if conclusion else "in_progress", "conclusion": conclusion}
-        github.responses["actions/get-workflow-run"] = run
-        github.responses["repos/list-deployment-statuses"] = [{"state": state} for state in states]
+        github.show_job(*states, conclusion=conclusion)
         assert SYSTEM.fetch_outcome(assignment.connection, request) == expected
 
 
