@@ -23,7 +23,7 @@ def find_uses(project: Project, environments: Sequence[Environment]) -> Iterator
         for name in {field.of(target) for field in secret_fields}:
             yield SecretUse(name, title, [target.environment])
         if trigger := target.options.get("trigger"):
-            yield SecretUse(trigger["secret"], title, [target.environment])
+            yield SecretUse(trigger.get("secret", ""), title, [target.environment])
         for check in target.options.get("checks", []):
             title = f"a post-deploy check of {target.environment.name}"
             yield SecretUse(check.get("secret", ""), title, [target.environment])

@@ -88,20 +88,21 @@ class TriggerForm(forms.Form):
         assume_scheme="https",
         help_text=(
             "The tool's API URL, such as …/api/v4/projects/42, …/actions/workflows/train.yml, "
-            "…/job/train or …/api/v2/dags/train, or the webhook URL."
+            "…/_apis/pipelines/7, …/job/train or …/api/v2/dags/train, or the webhook URL."
         ),
     )
     ref = forms.CharField(
         required=False,
         max_length=200,
         label="Branch or tag",
-        help_text="For GitLab and GitHub, such as main.",
+        help_text="For GitLab, GitHub and Azure, such as main.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     secret = CredentialField(
         label="Secret",
         purpose="retraining",
-        help_text="The token, user:password or signing secret.",
+        required=False,
+        help_text="The token, user:password or signing secret. Leave empty only to use the GitHub App.",
     )
     parameters = forms.CharField(
         required=False,

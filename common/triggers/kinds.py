@@ -16,6 +16,7 @@ class TriggerKind(models.TextChoices):
     GITLAB_INPUTS = "gitlab_inputs", "GitLab pipeline (inputs)"
     GITLAB_TRIGGER = "gitlab_trigger", "GitLab pipeline (trigger token)"
     GITHUB = "github", "GitHub workflow"
+    AZURE = "azure", "Azure pipeline"
     JENKINS = "jenkins", "Jenkins job"
     AIRFLOW = "airflow", "Airflow DAG"
     WEBHOOK = "webhook", "Signed webhook"
@@ -26,6 +27,7 @@ TOOL_NAMES: Final = {
     TriggerKind.GITLAB_INPUTS: "GitLab",
     TriggerKind.GITLAB_TRIGGER: "GitLab",
     TriggerKind.GITHUB: "GitHub",
+    TriggerKind.AZURE: "Azure Pipelines",
     TriggerKind.JENKINS: "Jenkins",
     TriggerKind.AIRFLOW: "Airflow",
     TriggerKind.WEBHOOK: "the webhook receiver",
@@ -41,6 +43,10 @@ _URL_FORMATS: Final = {
         re.compile(r".*/repos/[^/]+/[^/]+/actions/workflows/[^/]+\Z"),
         "https://api.github.com/repos/acme/credit/actions/workflows/train.yml",
     ),
+    TriggerKind.AZURE: (
+        re.compile(r".+/_apis/pipelines/[0-9]+\Z"),
+        "https://dev.azure.com/acme/credit/_apis/pipelines/7",
+    ),
     TriggerKind.JENKINS: (
         re.compile(r".*?(/job/[^/]+)+\Z"),
         "https://jenkins.example.com/job/models/job/train-credit",
@@ -55,7 +61,7 @@ _GITLAB: Final = (TriggerKind.GITLAB, TriggerKind.GITLAB_INPUTS, TriggerKind.GIT
 
 
 _URL_FORMATS.update(dict.fromkeys(_GITLAB, _URL_FORMATS[TriggerKind.GITLAB]))
-KINDS_WITH_REF: Final = (*_GITLAB, TriggerKind.GITHUB)
+KINDS_WITH_REF: Final = (*_GITLAB, TriggerKind.GITHUB, TriggerKind.AZURE)
 
 
 def find_address_error(kind: TriggerKind, address: str) -> str:

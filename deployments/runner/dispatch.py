@@ -9,6 +9,7 @@ from catalog.secrets.store import read_secret
 from common.http.webhook_signing import SecretUnreadable
 from common.leases import LeaseLost
 from common.triggers.base import Job, RunPhase, RunRef, TriggerError, TriggerRejected
+from common.triggers.credentials import fetch_app_token
 from common.triggers.registry import TOOLS
 from common.triggers.starting import StartUnknown, poll_run, start_once
 from deployments.actions.dispatch import (
@@ -78,17 +79,24 @@ def _follow(dispatch: Dispatch, trigger: PipelineTrigger) -> None:
         record_dispatched_run(dispatch, status.run_ref, tool=trigger.tool, status=status.sentence)
 
 
-def _build_job(dispatch: Dispatch, trigger: PipelineTrigger) -> Job:
-    request, own_id = dispatch.change_request, f"gatehouse-{dispatch.key}"
+def _get_secret(dispatch: Dispatch, trigger: PipelineTrigger) -> str:
+    if trigger.uses_app:
+        project_id = dispatch.change_request.project_id
+        is_started = dispatch.state == DispatchState.STARTED
+        return fetch_app_token(project_id, trigger.address, is_started=is_started)
     try:
-        secret = read_secret(trigger.secret)
+        return read_secret(trigger.secret)
     except SecretUnreadable as error:
         raise TriggerRejected(str(error)) from error
+
+
+def _build_job(dispatch: Dispatch, trigger: PipelineTrigger) -> Job:
+    request, own_id = dispatch.change_request, f"gatehouse-{dispatch.key}"
     return Job(
         own_id=own_id,
         address=trigger.address,
         ref=trigger.ref,
-        secret=secret,
+        secret=_get_secret(dispatch, trigger),
         id_input="dispatch_id",
         inputs={"request": request.label, "environment": request.environment.name},
         prefers_inputs=True,

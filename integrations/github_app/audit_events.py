@@ -10,4 +10,8 @@ class GitHubAppEvent(EventName):
     CHANGED = "github_app.changed", "{actor} changed {object}: {what}."
     REMOVED = "github_app.removed", "{actor} removed {object}."
     ASSIGNED = "github_app.assigned", "{actor} assigned the GitHub repository {object} to {to}."
+    GRANTS_CHANGED = (
+        "github_app.grants_changed",
+        "{actor} set the write access of {to} in the GitHub repository {object}: {what}.",
+    )
     UNASSIGNED = "github_app.unassigned", "{actor} unassigned the GitHub repository {object}."

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
@@ -67,7 +67,37 @@ class AppCredentials:
         return parse_json_object(self.send(path, body))
 
 
-_tokens: dict[tuple[object, ...], tuple[str, datetime]] = {}
+class TokenRefused(TransientError):
+    """The App is not installed on the repository, or lacks a permission there."""
+
+
+class _Token(NamedTuple):
+    value: str
+    issued_at: datetime
+    expires_at: datetime
+
+
+_tokens: dict[tuple[object, ...], _Token] = {}
+
+
+def get_installation_token(
+    app: AppCredentials,
+    installation_id: int,
+    repository_id: int,
+    permissions: Mapping[str, str],
+    *,
+    max_age: timedelta = timedelta(hours=1),
+) -> str:
+    """Return a token for one repository.
+
+    Raises:
+        TransientError: GitHub did not issue a token.
+    """
+    key, now = _build_key(app, installation_id, repository_id, permissions), timezone.now()
+    token = _tokens.get(key)
+    if token is None or now >= min(token.expires_at - RENEWAL_MARGIN, token.issued_at + max_age):
+        token = _tokens[key] = _create_token(app, installation_id, repository_id, permissions)
+    return token.value
 
 
 @contextmanager
@@ -79,36 +109,40 @@ def use_installation_token(
     Raises:
         TransientError: GitHub did not issue a token.
     """
-    # The cache key includes the private key, because anyone can name an App's ID.
-    key = (app, installation_id, repository_id, frozenset(permissions.items()))
-    cached = _tokens.get(key)
-    if cached is None or cached[1] - RENEWAL_MARGIN <= timezone.now():
-        cached = _tokens[key] = _create_token(app, installation_id, repository_id, permissions)
+    token = get_installation_token(app, installation_id, repository_id, permissions)
     try:
-        yield cached[0]
+        yield token
     except TransientError as error:
         if not isinstance(error, RateLimited):  # all tokens of an installation share its limit
-            _tokens.pop(key, None)
+            _tokens.pop(_build_key(app, installation_id, repository_id, permissions), None)
         raise
+
+
+def _build_key(
+    app: AppCredentials, installation_id: int, repository_id: int, permissions: Mapping[str, str]
+) -> tuple[object, ...]:
+    """The key includes the private key, because anyone can name an App's ID."""
+    return app, installation_id, repository_id, frozenset(permissions.items())
 
 
 def _create_token(
     app: AppCredentials, installation_id: int, repository_id: int, permissions: Mapping[str, str]
-) -> tuple[str, datetime]:
+) -> _Token:
     path, body = github.build_installation_token_request(
         "", installation_id, repository_id, **permissions
     )
     try:
         payload = app.post(path, body)
     except PermanentError as error:
-        raise TransientError(
+        raise TokenRefused(
             "GitHub did not issue a token. Check that the App is installed on the repository with "
             f"the permissions {format_permissions(permissions)}. If it was reinstalled, assign the "
             f"repository again. {error.message}"
         ) from error
     if not isinstance(token := payload.get("token"), str):
         raise TransientError("GitHub did not return an installation token.")
-    return token, parse_datetime(str(payload.get("expires_at"))) or timezone.now()
+    now = timezone.now()
+    return _Token(token, now, parse_datetime(str(payload.get("expires_at"))) or now)
 
 
 def parse_json_object(response: OutboundResponse) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """The App's connection test. It only reads from GitHub."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Final
@@ -8,11 +8,13 @@ from typing import Any, Final
 from django.utils import timezone
 
 from audit.parts import get_facts_section
+from common.github_access import AppGrant
 from integrations.github_app.access import load_app_credentials
 from integrations.github_app.client import AppCredentials, format_permissions
 from integrations.github_app.deliveries import fetch_deliveries
 from integrations.github_app.gate_events import GATE_EVENT
-from integrations.github_app.models import GitHubApp, get_webhook_url
+from integrations.github_app.grants import GRANT_PERMISSIONS
+from integrations.github_app.models import GitHubApp, RepositoryAssignment, get_webhook_url
 from integrations.outbound.client import IntegrationError, PermanentError
 
 REQUIRED_PERMISSIONS: Final = {
@@ -42,13 +44,22 @@ def diagnose_app(app: GitHubApp) -> list[Check]:
     checks: list[Check] = []
     try:
         credentials = load_app_credentials(app)
-        checks.extend(check_app_settings(credentials, REQUIRED_PERMISSIONS))
+        checks.extend(check_app_settings(credentials, _list_permissions(app.assignments.all())))
         if checks[0].passed:
             checks.append(Check("Webhook", _check_webhook(credentials)))
             checks.extend(_check_installations(app, credentials))
     except IntegrationError as error:
         checks.append(Check("Connection", error.message))
     return checks
+
+
+def _list_permissions(assignments: Iterable[RepositoryAssignment]) -> dict[str, str]:
+    """Write access is needed only where it was granted."""
+    permissions = dict(REQUIRED_PERMISSIONS)
+    for assignment in assignments:
+        for grant in assignment.grants:
+            permissions |= GRANT_PERMISSIONS[AppGrant(grant)]
+    return permissions
 
 
 def check_app_settings(credentials: AppCredentials, required: Mapping[str, str]) -> list[Check]:
@@ -110,5 +121,6 @@ def _check_installations(app: GitHubApp, credentials: AppCredentials) -> Iterato
         if installation.get("suspended_at"):
             yield Check(title, "The installation is suspended. Unsuspend it in GitHub.")
             continue
-        missing = _describe_missing_permissions(installation, REQUIRED_PERMISSIONS)
+        required = _list_permissions(app.assignments.filter(installation_id=installation_id))
+        missing = _describe_missing_permissions(installation, required)
         yield Check(title, missing and f"An owner must accept these permissions: {missing}.")

@@ -6,6 +6,7 @@ from catalog.api.strict import MAX_ID
 from catalog.models import Project
 from catalog.secrets.fields import SecretValueField
 from common.forms.numbers import NumberField
+from integrations.github_app.grants import GRANT_LABELS
 
 
 class AppForm(forms.Form):
@@ -33,4 +34,11 @@ class AssignmentForm(forms.Form):
         required=False,
         help_text="Only if several projects share the repository. With payments/, the GitHub "
         "environment payments/production is this project's production.",
+    )
+    grants = forms.MultipleChoiceField(
+        label="Write access",
+        choices=[(grant.value, label) for grant, label in GRANT_LABELS.items()],
+        required=False,
+        widget=forms.CheckboxSelectMultiple,
+        help_text="Lets the project's triggers or GitOps targets work without a token.",
     )

@@ -3,6 +3,7 @@
 from typing import Any, Final
 
 from django.conf import settings
+from django.contrib.postgres.fields import ArrayField
 from django.db import models
 from django.db.models import Q
 from django.utils import timezone
@@ -70,6 +71,7 @@ class RepositoryAssignment(models.Model):
         name: ``owner/name`` at the time of the assignment.
         environment_prefix: the project owns the GitHub environments whose names start with this.
             The prefixes of one repository never overlap.
+        grants: the ``AppGrant`` values that let the project write to the repository.
         connection: the CI gate that holds the project's gate requests.
     """
 
@@ -79,6 +81,7 @@ class RepositoryAssignment(models.Model):
     installation_id = models.PositiveBigIntegerField()
     name = models.CharField(max_length=200)
     environment_prefix = models.CharField(max_length=64, blank=True)
+    grants = ArrayField(models.CharField(max_length=20), default=list, db_default=[], blank=True)
     connection = models.OneToOneField(GateConnection, models.PROTECT, related_name="+")
     created_at = models.DateTimeField(auto_now_add=True)
 

@@ -20,6 +20,7 @@ from integrations.github_app.actions.register import (
 from integrations.github_app.client import format_permissions
 from integrations.github_app.diagnosis import REQUIRED_PERMISSIONS, diagnose_app
 from integrations.github_app.forms import AppForm, AssignmentForm
+from integrations.github_app.grants import GRANT_LABELS, GRANT_PERMISSIONS
 from integrations.github_app.models import GitHubApp, RepositoryAssignment, get_webhook_url
 
 
@@ -40,9 +41,28 @@ class AppPage(Page):
             "assignments": paginate(assignments, self.request),
             "webhook_url": get_webhook_url(),
             "permissions": format_permissions(REQUIRED_PERMISSIONS),
+            "grants": [
+                (grant, GRANT_LABELS[grant], format_permissions(permissions))
+                for grant, permissions in GRANT_PERMISSIONS.items()
+            ],
             "form": _build_app_form(app),
-            "assignment_form": AssignmentForm(),
+            "assignment_form": self._build_assignment_form(),
         }
+
+    def _build_assignment_form(self) -> AssignmentForm:
+        """``?edit=ID`` fills in an assignment, which is changed by assigning it again."""
+        pk = self.request.GET.get("edit", "")
+        row = RepositoryAssignment.objects.filter(pk=pk[:18]).first() if pk.isdecimal() else None
+        if row is None:
+            return AssignmentForm()
+        return AssignmentForm(
+            initial={
+                "repository": row.name,
+                "project": row.project.slug,
+                "environment_prefix": row.environment_prefix,
+                "grants": row.grants,
+            }
+        )
 
 
 class AppAction(PageAction, AppPage):

@@ -15,6 +15,7 @@ from catalog.secrets.binding import bind_secret
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.governance import Safeguard, governed
 from common.http.guard import check_url
+from common.triggers.credentials import find_app_error, uses_github_app
 from common.triggers.kinds import KINDS_WITH_REF, find_address_error
 from models_registry.audit_events import RetrainingEvent
 from models_registry.clients.secrets import get_trigger_secret_ref
@@ -135,9 +136,17 @@ def _validate_trigger(trigger: RetrainingTrigger) -> None:
         raise InvalidTrigger.for_field(
             "ref", "Enter the branch or tag to run the pipeline on, such as main."
         )
-    if not is_own_secret(trigger.project, trigger.secret):
-        raise InvalidTrigger.for_field("secret", describe_own_secrets(trigger.project))
+    _check_secret(trigger)
     _check_parameters(trigger.parameters)
+
+
+def _check_secret(trigger: RetrainingTrigger) -> None:
+    """A trigger that has lost its access to the App can still be turned off."""
+    if uses_github_app(trigger.kind, trigger.secret):
+        if trigger.is_active and (error := find_app_error(trigger.project_id, trigger.address)):
+            raise InvalidTrigger.for_field("secret", error)
+    elif not is_own_secret(trigger.project, trigger.secret):
+        raise InvalidTrigger.for_field("secret", describe_own_secrets(trigger.project))
 
 
 def _check_parameters(parameters: object) -> None:

@@ -71,7 +71,12 @@ class TriggerChangeSerializer(StrictSerializer):
     ref = StrictCharField(
         max_length=200, required=False, allow_blank=True, help_text="Branch or tag."
     )
-    secret = StrictCharField(max_length=100, required=False)
+    secret = StrictCharField(
+        max_length=100,
+        required=False,
+        allow_blank=True,
+        help_text="The name of a secret. On GitHub, empty to use the GitHub App.",
+    )
     parameters = serializers.DictField(
         child=StrictCharField(max_length=MAX_PARAMETER_LENGTH), required=False
     )
@@ -86,7 +91,6 @@ class NewTriggerSerializer(TriggerChangeSerializer):
     model = StrictIntegerField(required=False, allow_null=True, help_text="The model ID.")
     kind = StrictChoiceField(TriggerKind.choices)
     address = StrictCharField(max_length=500)
-    secret = StrictCharField(max_length=100)
 
 
 class RetrainingSerializer(serializers.Serializer[Any]):

@@ -54,7 +54,7 @@ class RetrainingTrigger(models.Model):
     address = URLField(max_length=500)
     """The API URL of the workflow, project, job or DAG."""
     ref = models.CharField(max_length=200, blank=True)
-    """The branch or tag, for GitLab and GitHub."""
+    """The branch or tag, for GitLab, GitHub and Azure."""
     secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME_VALIDATOR])
     """File in RETRAINING_SECRETS_DIR: a token, ``user:password``, or the secret that signs webhooks."""
     parameters = models.JSONField(default=dict, blank=True)

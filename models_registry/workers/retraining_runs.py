@@ -16,6 +16,7 @@ from common.triggers.base import (
     TriggerError,
     TriggerRejected,
 )
+from common.triggers.credentials import fetch_app_token, uses_github_app
 from common.triggers.registry import TOOLS
 from common.triggers.starting import RunNotVisible, StartUnknown, poll_run, start_once
 from models_registry.actions import retraining_progress as steps
@@ -41,7 +42,7 @@ def process_retraining_request(request_id: int) -> bool:
 def _run_next_step(request: RetrainingRequest, tool: Trigger, holder: str) -> None:
     try:
         job = build_training_job(request)
-    except TriggerRejected as error:
+    except TriggerError as error:
         # Nothing was sent in this attempt, but an earlier attempt may still need to be looked up.
         steps.record_failed_attempt(request, error.sentence, holder=holder)
         return
@@ -55,20 +56,16 @@ def build_training_job(request: RetrainingRequest) -> Job:
     """Build the training job for a request.
 
     Raises:
-        TriggerRejected: The secret cannot be read.
+        TriggerError: The secret cannot be read, or the GitHub App got no token.
     """
     trigger = request.trigger
-    try:
-        secret = read_secret(get_trigger_secret_ref(trigger))
-    except SecretUnreadable as error:
-        raise TriggerRejected(str(error)) from error
     return Job(
         own_id=request.own_id,
         id_input="gatehouse_retraining_request",
         inputs={"gatehouse_model": request.model.name},
         address=trigger.address,
         ref=trigger.ref,
-        secret=secret,
+        secret=_get_secret(request),
         parameters=trigger.parameters,
         payload=lambda: {
             "type": "retraining.requested",
@@ -80,6 +77,17 @@ def build_training_job(request: RetrainingRequest) -> Job:
             "log_checkpoint": get_checkpoint_attachment(),
         },
     )
+
+
+def _get_secret(request: RetrainingRequest) -> str:
+    trigger = request.trigger
+    if uses_github_app(trigger.kind, trigger.secret):
+        is_started = request.triggered_at is not None
+        return fetch_app_token(trigger.project_id, trigger.address, is_started=is_started)
+    try:
+        return read_secret(get_trigger_secret_ref(trigger))
+    except SecretUnreadable as error:
+        raise TriggerRejected(str(error)) from error
 
 
 def _start_run(request: RetrainingRequest, tool: Trigger, job: Job, holder: str) -> None:

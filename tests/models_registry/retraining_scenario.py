@@ -23,6 +23,7 @@ from tests.support import fake_training_tools as tools
 KINDS = {
     "airflow": tools.Airflow,
     "airflow-2": lambda: tools.Airflow(version=2),
+    "azure": tools.Azure,
     "github": tools.GitHub,
     "gitlab": tools.GitLab,
     "gitlab_inputs": tools.GitLab,

@@ -341,6 +341,86 @@ class GitLab(FakeTrainingTool):
             pipeline["status"] = status
 
 
+class Azure(FakeTrainingTool):
+    """Follows pipelines.json and build.json of MicrosoftDocs/vsts-rest-api-specs (7.1).
+
+    With ``shows_inputs``, listed builds have their template parameters.
+    """
+
+    path = "/acme/credit%20risk/_apis/pipelines/7"
+    fields = frozenset(
+        {
+            "previewRun",
+            "resources",
+            "stagesToSkip",
+            "templateParameters",
+            "variables",
+            "yamlOverride",
+        }
+    )
+
+    def __init__(self):
+        super().__init__()
+        self.inputs = {"gatehouse_retraining_request", "gatehouse_model", "data"}
+        self.runs, self.shows_inputs = [], True
+
+    def answer(self, method, path, params, headers, body):
+        if headers.get("authorization") != basic(f":{self.secret}"):
+            return (401, "") if headers.get("x-tfs-fedauthredirect") == "Suppress" else (203, PAGE)
+        if params.get("api-version") != "7.1":
+            return 400, {"message": "No api-version was supplied for the request."}
+        if path == f"{self.path}/runs" and method == "POST":
+            return self.queue(json.loads(body))
+        if path == self.path.replace("pipelines/7", "build/builds"):
+            return self.list_builds(params)
+        for run in self.runs:
+            if path == f"{self.path}/runs/{run['id']}":
+                return 200, run
+        return 404, {"message": "The requested build could not be found."}
+
+    def queue(self, body):
+        assert body.keys() <= self.fields
+        inputs = body["templateParameters"]
+        if unknown := sorted(inputs.keys() - self.inputs):
+            return 400, {"message": f"Unexpected parameter '{unknown[0]}'"}
+        if body["resources"] != {"repositories": {"self": {"refName": "refs/heads/main"}}}:
+            return 400, {"message": "Unable to resolve the reference to a specific version."}
+        number = self.number()
+        page = f"https://dev.azure.com/acme/credit/_build/results?buildId={number}"
+        self.runs.append(
+            {
+                "id": number,
+                "name": f"20270105.{number}",
+                "state": "inProgress",
+                "createdDate": stamp(),
+                "templateParameters": inputs,
+                "_links": {"web": {"href": page}},
+            }
+        )
+        self.started.append(inputs[self.id_input])
+        return 200, self.runs[-1]
+
+    def list_builds(self, params):
+        """``minTime`` applies to the time that ``queryOrder`` names, by default the finish time."""
+        assert (params["definitions"], params["queryOrder"]) == ("7", "queueTimeDescending")
+        builds = [
+            {
+                "id": run["id"],
+                "buildNumber": run["name"],
+                "reason": "manual",
+                "_links": run["_links"],
+            }
+            | ({"templateParameters": run["templateParameters"]} if self.shows_inputs else {})
+            for run in reversed(self.runs)
+            if run["createdDate"] >= params["minTime"]
+        ][: int(params["$top"])]
+        return 200, {"count": len(builds), "value": builds}
+
+    def state(self, state, result=None):
+        for run in self.runs:
+            run.update(state=state, **({"result": result} if result else {}))
+
+
 class Jenkins(FakeTrainingTool):
     """Reports another hostname, as if behind a proxy. Passwords need a crumb, tokens do not."""
 

@@ -52,7 +52,7 @@ TABLES_WITH_DELETES = {
 }  # fmt: skip
 """The previous release deletes rows from these, without knowing of newer tables that refer to them."""
 
-REVIEWED: dict[str, str] = {}
+REVIEWED = {"trigger_kind_is_known": "It only accepts one more kind."}
 """New rules on old tables, each with the reason why the previous release's writes satisfy it."""
 RESTORED_PERMISSIONS = {"add_quarantine", "handle_incidents"}
 """No released role has them. The rolling scenario checks that a sweep restores each one's grants."""

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
+from common.triggers.credentials import find_app_error
 from common.triggers.kinds import TriggerKind
 from deployments.errors import InvalidTarget
 from deployments.executors.destinations import Destination
@@ -43,7 +44,10 @@ class PipelineExecutor(ReportedExecutor):
 
     def check(self, target: Target) -> None:
         project, trigger = target.environment.project, get_trigger(target)
-        if trigger and not is_own_secret(project, trigger.secret.name):
+        if trigger and trigger.uses_app:
+            if error := find_app_error(project.pk, trigger.address):
+                raise InvalidTarget.for_field(TRIGGER_FIELD.name, error)
+        elif trigger and not is_own_secret(project, trigger.secret.name):
             raise InvalidTarget.for_field(TRIGGER_FIELD.name, describe_own_secrets(project))
         super().check(target)
 

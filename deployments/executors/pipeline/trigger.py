@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
 from common.http.webhook_signing import SECRET_NAME_PATTERN
+from common.triggers.credentials import uses_github_app
 from common.triggers.kinds import KINDS_WITH_REF, TOOL_NAMES, TriggerKind, find_address_error
 from deployments.executors.object_field import ObjectField
 from deployments.models import Target
@@ -30,6 +31,10 @@ class PipelineTrigger(NamedTuple):
     def tool(self) -> str:
         return TOOL_NAMES[self.kind]
 
+    @property
+    def uses_app(self) -> bool:
+        return uses_github_app(self.kind, self.secret.name)
+
 
 def get_trigger(target: Target) -> PipelineTrigger | None:
     """Return the trigger, if any. A webhook only signs with its secret; the other kinds send it."""
@@ -40,7 +45,7 @@ def get_trigger(target: Target) -> PipelineTrigger | None:
     url = "" if kind == TriggerKind.WEBHOOK else address.rstrip("/")
     secret = SecretRef(
         SecretSource.WEBHOOKS,
-        value["secret"],
+        value.get("secret", ""),
         target.environment.project_id,
         url,
         signs_for=address,
@@ -88,7 +93,8 @@ class TriggerField(ObjectField):
             )
         if kind not in KINDS_WITH_REF and ref:
             errors.append('Remove "ref". For this kind, the URL selects the job.')
-        if not SECRET_NAME_PATTERN.fullmatch(value.get("secret", "")):
+        secret = value.get("secret", "")
+        if not (SECRET_NAME_PATTERN.fullmatch(secret) or uses_github_app(kind, secret)):
             errors.append('Set "secret" to the name of a project secret.')
         return errors
 
@@ -98,6 +104,7 @@ TRIGGER_FIELD: Final = TriggerField(
     label="Trigger",
     help=(
         'starts the deployment job, with the keys "kind", "address", "ref" and "secret". '
+        "On GitHub, omit the secret to use the GitHub App. "
         "The project's Pipeline page has a form for it."
     ),
 )

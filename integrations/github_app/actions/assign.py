@@ -1,6 +1,7 @@
 """Assign repositories to projects. A project can use the App only in its assigned repositories."""
 
 import re
+from collections.abc import Iterable
 from typing import Any, Final
 
 from django.db import transaction
@@ -9,13 +10,16 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.access.account_authority import require_superuser
 from catalog.errors import InvalidInput, InvalidState, NotFound
-from catalog.models import Project, User
+from catalog.models import Environment, Project, User
 from catalog.permissions import Permission
 from catalog.protection.review import require_second_approver, reviewed_action
+from common.github_access import AppGrant
+from common.governance import Safeguard, governed
 from integrations.ci_gates.models import GateConnection, GateState
 from integrations.github_app.access import load_app_credentials
 from integrations.github_app.actions.register import NOT_REGISTERED
 from integrations.github_app.audit_events import GitHubAppEvent
+from integrations.github_app.grants import GRANT_LABELS
 from integrations.github_app.models import GitHubApp, RepositoryAssignment
 from integrations.outbound.client import IntegrationError, PermanentError
 
@@ -23,18 +27,27 @@ _NAME: Final = re.compile(r"[\w-]{1,99}/(?!\.+$)[\w.-]{1,100}", re.ASCII)
 _PREFIX: Final = re.compile(r"[\w./-]{0,64}", re.ASCII)
 
 
+@governed(Safeguard.SECOND_PERSON)
 def assign_repository(
-    project: Project, *, repository: str, environment_prefix: str = "", by: User
+    project: Project,
+    *,
+    repository: str,
+    environment_prefix: str = "",
+    grants: Iterable[str] | None = None,
+    by: User,
 ) -> RepositoryAssignment:
     """Let the project use the App in a repository, and connect its CI gate.
 
     Assigning a repository again updates its name, installation and prefix.
 
+    Args:
+        grants: the project's write access, as ``AppGrant`` values. None keeps the current access.
+
     Raises:
         NotPermitted: ``by`` is not a superuser.
         InvalidState: no App is registered.
         InvalidInput: the App is not installed there, or the prefix overlaps another project's.
-        ApprovalRequired: the project has a protected environment, so the change was saved as a proposal.
+        ApprovalRequired: a protected environment is affected, so the change was saved as a proposal.
     """
     require_superuser(by, "manage the GitHub App")
     app = GitHubApp.objects.first()
@@ -47,7 +60,16 @@ def assign_repository(
             "environment_prefix", "Use up to 64 letters, digits and the characters . / _ -."
         )
     fields = _fetch_repository(app, repository)  # before the transaction, which holds a lock
+    if grants is not None:
+        fields["grants"] = _clean_grants(grants)
     return _save_assignment(app.url, project, fields, environment_prefix.lower(), by=by)
+
+
+def _clean_grants(grants: Iterable[str]) -> list[str]:
+    names = {str(grant) for grant in grants}
+    if not names <= set(AppGrant):
+        raise InvalidInput.for_field("grants", f"Choose from {', '.join(AppGrant)}.")
+    return sorted(names)
 
 
 def _fetch_repository(app: GitHubApp, name: str) -> dict[str, Any]:
@@ -94,16 +116,8 @@ def _save_assignment(
                 f"{project.slug}/.",
             )
     current = shared.filter(project=project).first()
-    if protected := list(project.environments.protected()):
-        # Its workflows can then use the project's approvals.
-        require_second_approver(
-            summary=f"Assign the GitHub repository {fields['name']} to {project.slug}",
-            before={"environment_prefix": current.environment_prefix} if current else {},
-            after={"url": url, **fields, "environment_prefix": prefix},
-            permission=Permission.MANAGE_PROJECT,
-            project=project,
-            environments=protected,
-        )
+    if not _only_removes_grants(current, fields, prefix):
+        _review_assignment(url, project, current, {**fields, "environment_prefix": prefix})
     if current and current.connection.ended_at is None:
         connection = current.connection
         connection.account = fields["name"]
@@ -125,7 +139,72 @@ def _save_assignment(
         repository_id=assignment.repository_id,
         environment_prefix=prefix,
     )
+    if assignment.grants != (current.grants if current else []):
+        record(
+            GitHubAppEvent.GRANTS_CHANGED,
+            subject=assignment,
+            by=by,
+            to=project.slug,
+            what=_describe_grants(assignment.grants),
+            grants=assignment.grants,
+        )
     return assignment
+
+
+def _only_removes_grants(
+    current: RepositoryAssignment | None, fields: dict[str, Any], prefix: str
+) -> bool:
+    if current is None or current.connection.ended_at or "grants" not in fields:
+        return False
+    stored = (current.name, current.installation_id, current.environment_prefix)
+    is_unchanged = stored == (fields["name"], fields["installation_id"], prefix)
+    return is_unchanged and set(fields["grants"]) < set(current.grants)
+
+
+def _review_assignment(
+    url: str, project: Project, current: RepositoryAssignment | None, values: dict[str, Any]
+) -> None:
+    """The repository's workflows can use the approvals of each project that it is assigned to.
+
+    So the project's own protection applies, and new write access also needs that of the others.
+    """
+    before = {"environment_prefix": current.environment_prefix} if current else {}
+    after, current_grants = {"url": url, **values}, current.grants if current else []
+    if "grants" in values:
+        before["grants"] = _describe_grants(current_grants)
+        after["grants"] = _describe_grants(values["grants"])
+    protected = list(project.environments.protected())
+    others = []
+    if set(values.get("grants", ())) - set(current_grants):
+        others = _list_protected_elsewhere(project, values["repository_id"])
+    if others:
+        require_second_approver(
+            summary=f"Give a project write access to the shared GitHub repository {values['name']}",
+            before={"write_access": before["grants"]},
+            after={"write_access": after["grants"]},
+            permission=Permission.MANAGE_PROJECT,
+            environments=[*protected, *others],
+            details=(project, before, {"project": project.slug, **after}),
+        )
+    elif protected:
+        require_second_approver(
+            summary=f"Assign the GitHub repository {values['name']} to {project.slug}",
+            before=before,
+            after=after,
+            permission=Permission.MANAGE_PROJECT,
+            project=project,
+            environments=protected,
+        )
+
+
+def _list_protected_elsewhere(project: Project, repository_id: int) -> list[Environment]:
+    shared = RepositoryAssignment.objects.filter(repository_id=repository_id)
+    projects = shared.exclude(project=project).values("project")
+    return list(Environment.objects.protected().filter(project__in=projects))
+
+
+def _describe_grants(grants: Iterable[str]) -> str:
+    return ", ".join(GRANT_LABELS[AppGrant(grant)] for grant in grants) or "none"
 
 
 @transaction.atomic(durable=True)

@@ -4,8 +4,9 @@ from typing import Any
 
 from rest_framework import serializers
 
-from catalog.api.strict import MAX_ID, StrictCharField, StrictSerializer
+from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.secrets.stored import MAX_VALUE_LENGTH
+from common.github_access import AppGrant
 from integrations.github_app.models import GitHubApp, get_webhook_url
 
 
@@ -60,6 +61,7 @@ class GitHubRepositorySerializer(serializers.Serializer[Any]):
     repository = serializers.CharField(source="name")
     repository_id = serializers.IntegerField(help_text="GitHub's ID for the repository.")
     environment_prefix = serializers.CharField()
+    grants = serializers.ListField(child=serializers.CharField(), help_text="Its write access.")
     gate = serializers.IntegerField(source="connection_id", help_text="The CI gate's ID.")
     created_at = serializers.DateTimeField()
 
@@ -75,4 +77,11 @@ class NewGitHubRepositorySerializer(StrictSerializer):
         allow_blank=True,
         help_text="For a repository that several projects share: the project owns the GitHub "
         "environments whose names start with this.",
+    )
+    grants = serializers.ListField(
+        child=StrictChoiceField([grant.value for grant in AppGrant]),
+        required=False,
+        max_length=len(AppGrant),
+        help_text="Write access: `triggers` starts workflows, and `gitops` pushes commits and manages "
+        "pull requests. If omitted, the current access stays.",
     )

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.support.fake_training_tools import GitHub, GitLab, Jenkins, Receiver
+from tests.support.fake_training_tools import Azure, GitHub, GitLab, Jenkins, Receiver
 
 
 @pytest.fixture
@@ -10,7 +10,8 @@ def kind():
 
 @pytest.fixture
 def tool(kind):
-    tool = {"github": GitHub, "jenkins": Jenkins, "webhook": Receiver}.get(kind, GitLab)()
+    tools = {"github": GitHub, "azure": Azure, "jenkins": Jenkins, "webhook": Receiver}
+    tool = tools.get(kind, GitLab)()
     yield tool.for_deployments()
     tool.stop()
 

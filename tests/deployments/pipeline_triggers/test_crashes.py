@@ -14,7 +14,7 @@ from tests.support.wait import wait_for
 
 
 @pytest.mark.parametrize("has_started", [False, True])
-@pytest.mark.parametrize("kind", ["github", "gitlab_inputs", "jenkins", "webhook"])
+@pytest.mark.parametrize("kind", ["github", "gitlab_inputs", "azure", "jenkins", "webhook"])
 def test_killed_worker_starts_one_run(live_worker, tool, kind, has_started):
     world, answer, killed = World.make(), tool.answer, Event()
 

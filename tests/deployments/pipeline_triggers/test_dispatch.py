@@ -24,7 +24,7 @@ from tests.integrations.ci_gates.test_clearance import RESTRICTIONS, approved, b
 from tests.integrations.notifications.helpers import queue_and_send
 from tests.support.api_clients import create_api_client
 
-KINDS = ["github", "gitlab", "gitlab_inputs", "gitlab_trigger", "jenkins", "webhook"]
+KINDS = ["github", "gitlab", "gitlab_inputs", "gitlab_trigger", "azure", "jenkins", "webhook"]
 
 
 def call(method, request, path, user=None):

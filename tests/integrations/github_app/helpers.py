@@ -4,6 +4,7 @@ import json
 
 from rest_framework.test import APIClient
 
+from deployments.actions.set_target import TargetSpec, set_target
 from integrations.github_app.actions.assign import assign_repository
 from integrations.github_app.actions.register import register_app
 from tests import factories
@@ -12,6 +13,7 @@ from tests.support.fake_github import APP_ID, WEBHOOK_SECRET, get_private_key, s
 COMMIT = "9f31" * 10
 REVIEW = "actions/review-custom-gates-for-run"
 CREATE_TOKEN = "apps/create-installation-access-token"
+DISPATCH = "actions/create-workflow-dispatch"
 
 
 def build_settings(github):
@@ -27,9 +29,13 @@ def register(github):
     return register_app(**build_settings(github), by=factories.admin())
 
 
-def assign(project, repository="acme/payments", prefix=""):
+def assign(project, repository="acme/payments", prefix="", grants=None):
     return assign_repository(
-        project, repository=repository, environment_prefix=prefix, by=factories.admin()
+        project,
+        repository=repository,
+        environment_prefix=prefix,
+        grants=grants,
+        by=factories.admin(),
     )
 
 
@@ -44,3 +50,14 @@ def deliver(event, *, secret=WEBHOOK_SECRET, url="/api/v1/github-app/webhook/"):
 
 def submit(world):
     return world.request(world.release(world.version(commit=COMMIT)))
+
+
+def build_workflow_url(github, repository="acme/payments"):
+    return f"{github.api_url}/repos/{repository}/actions/workflows/release.yml"
+
+
+def add_app_trigger(environment, github, repository="acme/payments", by=None):
+    trigger = {"kind": "github", "address": build_workflow_url(github, repository), "ref": "main"}
+    set_target(
+        environment, TargetSpec(executor="pipeline", trigger=trigger), by=by or factories.admin()
+    )

@@ -22,7 +22,15 @@ from tests.models_registry.retraining_scenario import (
 )
 
 ALL_KINDS = list(KINDS)
-KINDS_WITH_RUN_LOOKUP = ["airflow", "airflow-2", "github", "gitlab", "gitlab_inputs", "jenkins"]
+KINDS_WITH_RUN_LOOKUP = [
+    "airflow",
+    "airflow-2",
+    "azure",
+    "github",
+    "gitlab",
+    "gitlab_inputs",
+    "jenkins",
+]
 RETRY_SAFE_KINDS = [*KINDS_WITH_RUN_LOOKUP, "webhook"]
 
 

@@ -1,0 +1,61 @@
+"""Whoever writes to a repository can act as its CI, so one superuser cannot hand that out."""
+
+import pytest
+
+from catalog.actions.decide_config_change import approve_config_change
+from catalog.actions.update_environment import update_environment
+from catalog.errors import NotPermitted
+from common.github_access import AppGrant
+from integrations.github_app.models import RepositoryAssignment
+from tests import factories
+from tests.catalog.protection.helpers import approved, proposed
+from tests.integrations.ci_gates.test_clearance import browser
+from tests.integrations.github_app.conftest import app, github, world
+from tests.integrations.github_app.helpers import add_app_trigger, assign
+
+__all__ = ["app", "github", "world"]
+
+
+@pytest.fixture
+def protected(world, app):
+    assign(world.project, prefix="payments/")
+    update_environment(world.production, protected=True, by=factories.admin())
+    return world
+
+
+def get_grants(project):
+    return RepositoryAssignment.objects.get(project=project).grants
+
+
+@pytest.mark.parametrize("grant", list(AppGrant))
+def test_grant_needs_a_second_person_and_its_removal_does_not(protected, grant):
+    project = protected.project
+    change = proposed(lambda: assign(project, prefix="payments/", grants=[grant]))
+    with pytest.raises(NotPermitted):
+        approve_config_change(change, by=factories.admin())
+    assert get_grants(project) == []
+
+    approve_config_change(change, by=protected.oskar)
+    assert get_grants(project) == [grant]
+    proposed(lambda: assign(project, prefix="", grants=[]))
+    assign(project, prefix="payments/", grants=[])
+    assert get_grants(project) == []
+
+
+@pytest.mark.parametrize("grant", list(AppGrant))
+def test_unprotected_project_is_no_way_into_the_repository(protected, grant):
+    side = factories.project("side-door")
+    assign(side, prefix="mine/")
+    change = proposed(lambda: assign(side, prefix="mine/", grants=[grant]))
+    assert get_grants(side) == []
+
+    page = browser(protected.oskar).get(change.get_absolute_url()).text
+    assert "acme/payments" in page and "side-door" not in page.lower()
+    approve_config_change(change, by=protected.oskar)
+    assert get_grants(side) == [grant]
+
+
+def test_using_a_grant_in_a_protected_target_needs_a_second_person(protected, github):
+    project = protected.project
+    approved(lambda: assign(project, prefix="payments/", grants=["triggers"]), by=protected.oskar)
+    approved(lambda: add_app_trigger(protected.production, github), by=protected.oskar)
