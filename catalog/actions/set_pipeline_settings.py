@@ -22,6 +22,8 @@ _BRANCH: Final = re.compile(r"(\w[\w./-]{0,199})?", re.ASCII)
 _STORE: Final = re.compile(r"(((s3|gs|https?|file)://|~?/)[\w./:%+=-]{1,300})?", re.ASCII)
 _PATH: Final = re.compile(r"[\w.][\w./+@*-]{0,199}", re.ASCII)
 
+_FILE: Final = re.compile(r"((?!.*\.\.)[\w.][\w./-]{0,199}(?<!/))?", re.ASCII)
+
 
 @governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
@@ -34,6 +36,7 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
     branch: str = "",
     default_branch: str = "",
     build_store: str = "",
+    file: str = "",
     files: Sequence[str] = (),
     other_images: Sequence[str] = (),
     by: User,
@@ -41,6 +44,7 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
     """Save the values. They take effect only when someone copies the pipeline to the repository.
 
     Args:
+        file: the pipeline's file; empty for the CI system's usual one.
         files: the repository's files that build and deploy. They count like source paths.
         other_images: the project's images that the pipeline does not build, such as imported sidecars.
 
@@ -58,6 +62,11 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
         raise InvalidInput.for_field(
             "build_output", "Enter a relative path without spaces, such as dist/app.tar.gz."
         )
+    if not _FILE.fullmatch(file):
+        raise InvalidInput.for_field(
+            "file",
+            "Enter a path from the repository's root without spaces, such as ci/release.yml.",
+        )
     optional = {"branch": branch, "default_branch": default_branch, "build_store": build_store}
     for name in ("branch", "default_branch"):
         if not _BRANCH.fullmatch(optional[name]):
@@ -72,6 +81,7 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
         "system": system,
         "running_version": running_version,
         "build_output": build_output,
+        "file": file,
     }
     values |= {name: value for name, value in optional.items() if value}
     values |= {"other_images": sorted(other_images)} if other_images else {}

@@ -3,9 +3,11 @@
 gatehouse.js hides them otherwise. Without JavaScript, their help text explains when they apply.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from django import forms
+from django.utils.html import format_html_join
+from django.utils.safestring import SafeString
 
 
 def show_field_when(
@@ -21,3 +23,9 @@ def show_field_when(
     """
     field.widget.attrs["data-for"] = f"{choice}={' '.join(values)}"
     field.is_needed = is_needed  # type: ignore[attr-defined]  # for components/field.html
+
+
+def describe_by_choice(choice: str, texts: Mapping[str, str]) -> SafeString:
+    """Return a help text with a part for each value of another field. Only the current one is shown."""
+    rows = [(choice, value, text) for value, text in texts.items()]
+    return format_html_join(" ", '<span data-help-for="{}={}">{}</span>', rows)

@@ -6,7 +6,7 @@ Pages show hundreds of them, so they are rendered in Python instead of by includ
 from functools import lru_cache
 
 from django import template
-from django.utils.html import format_html
+from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 
 from catalog.templatetags import ui
@@ -106,3 +106,13 @@ def person(name: object, *, kind: str = "", url: str = "", role: str = "") -> Sa
         else format_html("<span>{}</span>", name),
         format_html(' <span class="gh-person-role">{}</span>', role) if role else "",
     )
+
+
+@register.filter
+def inline_code(text: str) -> SafeString:
+    """Escape a text of our own, and render its parts in backticks as code."""
+    parts = [
+        (format_html("<code>{}</code>", part) if position % 2 else part,)
+        for position, part in enumerate(text.split("`"))
+    ]
+    return format_html_join("", "{}", parts)

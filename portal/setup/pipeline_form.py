@@ -1,5 +1,7 @@
 """The wizard's questions about the pipeline."""
 
+import posixpath
+import re
 from typing import Any, Final
 
 from django import forms
@@ -30,6 +32,7 @@ from portal.setup.state import SetupState
 from releases.forms.policy_rules.fields import PathsField
 
 MAX_IMAGES: Final = 50
+_WORKFLOW_PATH: Final = re.compile(r"\.github/workflows/[^/]+\.ya?ml")
 
 
 class PipelineForm(forms.Form):
@@ -43,6 +46,13 @@ class PipelineForm(forms.Form):
         required=False,
         help_text="With OIDC, jobs prove which repository they belong to, and there is no "
         "secret to store. A token expires after 90 days.",
+    )
+    file = forms.CharField(
+        label="Pipeline file",
+        required=False,
+        help_text="The pipeline needs a file of its own. Enter a name if the repository already has "
+        "the usual one: release.yml, Jenkinsfile, azure-pipelines.yml or pipeline.yml.",
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     running_version = forms.CharField(
         label="Version in production today",
@@ -103,6 +113,8 @@ class PipelineForm(forms.Form):
         if not any(map(is_pipeline_target, state.environments)):
             del self.fields["default_branch"], self.fields["build_store"]
         show_field_when(self.fields["use_token"], "system", CLAIM_FIELDS)
+        with_own_file = [kind for kind, row in CI_SYSTEMS.items() if not row.has_fixed_file_name]
+        show_field_when(self.fields["file"], "system", with_own_file)
         if token := find_newest_token(state):
             self.fields["use_token"].initial = not build_snippet(state.project).uses_oidc
             # The name identifies the token, so a resubmitted form does not ask for another.
@@ -136,6 +148,19 @@ class PipelineForm(forms.Form):
         if needs_workloads:
             self.fields["workload"] = build_workload_field(state, *names, label="Workloads")
             self.fields["workload"].help_text += " Enter one for each image, in the same order."
+
+    def clean_file(self) -> str:
+        """A name without a folder is in the folder of the usual file."""
+        kind, name = self.cleaned_data.get("system"), self.cleaned_data["file"].removeprefix("./")
+        if not (kind and name) or CI_SYSTEMS[kind].has_fixed_file_name:
+            return ""
+        folder = posixpath.dirname(CI_SYSTEMS[kind].file_name)
+        path: str = name if "/" in name else posixpath.join(folder, name)
+        if kind == "github" and not _WORKFLOW_PATH.fullmatch(path):
+            raise forms.ValidationError(
+                "Enter a YAML file in .github/workflows, such as gatehouse.yml."
+            )
+        return path
 
     def clean_image(self) -> list[str]:
         """An empty field keeps the suggested images."""

@@ -4,37 +4,56 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final
-from urllib.parse import quote, urljoin, urlsplit
 
 from django import forms
 from django.db import transaction
 
 from catalog.actions.update_environment import update_environment
-from catalog.forms.conditional_fields import show_field_when
+from catalog.forms.conditional_fields import describe_by_choice, show_field_when
 from catalog.models import ConfigChange, User
 from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
 from catalog.secrets.fields import CredentialField
 from common.db.nesting import call_nested
+from common.triggers.credentials import find_app_error, uses_github_app
 from common.triggers.kinds import KINDS_WITH_REF, TriggerKind, find_address_error
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.registry import get_executor
 from integrations.ci_identity.pipelines.plan import PipelinePlan, is_pipeline_target
-from portal.configuration.copying.repositories import read_repository
 from portal.setup.oidc import get_deploy_branch, trust_deployment_job
+from portal.setup.trigger_address import build_api_address
 
 _CHOICES: Final = {
     TriggerKind.GITHUB: "GitHub Actions",
     TriggerKind.GITLAB_INPUTS: "GitLab, with an access token",
     TriggerKind.GITLAB_TRIGGER: "GitLab, with a pipeline trigger token",
+    TriggerKind.AZURE: "Azure Pipelines",
     TriggerKind.JENKINS: "Jenkins",
     TriggerKind.WEBHOOK: "Signed webhook",
 }
 _DEFAULT_KINDS: Final = {
     "github": TriggerKind.GITHUB,
     "gitlab": TriggerKind.GITLAB_INPUTS,
+    "azure": TriggerKind.AZURE,
     "jenkins": TriggerKind.JENKINS,
+}
+_SECRET_HELP: Final[dict[str, str]] = {
+    TriggerKind.GITHUB: (
+        "Leave empty to use the GitHub App, if an administrator lets this project start workflows. "
+        "Otherwise, a fine-grained token with write access to Actions."
+    ),
+    TriggerKind.GITLAB_INPUTS: (
+        "A project access token with the scope api. To run pipelines on a protected branch, it needs "
+        "the role Maintainer. GitLab.com Free has none, so use a pipeline trigger token there."
+    ),
+    TriggerKind.GITLAB_TRIGGER: (
+        "A trigger token from Settings > CI/CD, on any GitLab plan. Its creator must be allowed to "
+        "merge to the branch. With it, Gatehouse cannot see a run that fails early."
+    ),
+    TriggerKind.AZURE: "An Azure personal access token with the scope Build (Read & execute).",
+    TriggerKind.JENKINS: "For Jenkins, USER:API_TOKEN.",
+    TriggerKind.WEBHOOK: "For a webhook, a signing secret.",
 }
 
 
@@ -45,8 +64,8 @@ class PipelineTriggerForm(forms.Form):
     address = forms.CharField(
         label="URL",
         max_length=400,
-        help_text="The repository, such as https://github.com/acme/payments. For Jenkins, the job of the "
-        "default branch. For a webhook, its receiver.",
+        help_text="The repository, such as https://github.com/acme/payments. For Azure, the pipeline's "
+        "page. For Jenkins, the job of the default branch. For a webhook, its receiver.",
         widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     ref = forms.RegexField(
@@ -61,9 +80,8 @@ class PipelineTriggerForm(forms.Form):
     secret = CredentialField(
         label="Token",
         purpose="pipeline trigger",
-        help_text="GitHub: a fine-grained token with write access to Actions. GitLab: an "
-        "access token with the "
-        "scope api, or a trigger token. Jenkins: USER:API_TOKEN. Webhook: a signing secret.",
+        required=False,
+        help_text=describe_by_choice("kind", _SECRET_HELP),
     )
 
     def __init__(self, plan: PipelinePlan, data: Any = None) -> None:
@@ -74,6 +92,8 @@ class PipelineTriggerForm(forms.Form):
         for environment in filter(is_pipeline_target, plan.environments):
             initial |= environment.target.options.get("trigger", {})
         super().__init__(data, initial=initial)
+        self.project = plan.project
+        self.fields["secret"].is_needed = True  # type: ignore[attr-defined]  # for components/field.html
         show_field_when(
             self.fields["ref"], "kind", [*KINDS_WITH_REF, TriggerKind.JENKINS], is_needed=True
         )
@@ -84,24 +104,22 @@ class PipelineTriggerForm(forms.Form):
         kind = TriggerKind(self.cleaned_data.get("kind", TriggerKind.WEBHOOK))
         if kind in KINDS_WITH_REF and find_address_error(kind, address.rstrip("/")):
             try:
-                address = _build_api_address(kind, address)
+                address = build_api_address(kind, address, self.project)
             except ValueError as error:
                 raise forms.ValidationError(str(error)) from error
         if problem := find_address_error(kind, address.rstrip("/")):
             raise forms.ValidationError(problem)
         return address
 
-
-def _build_api_address(kind: TriggerKind, address: str) -> str:
-    default = "https://github.com" if kind == TriggerKind.GITHUB else "https://gitlab.com"
-    url = urlsplit(urljoin(default, read_repository(address)))
-    server, path = f"{url.scheme}://{url.netloc}", url.path.strip("/")
-    if kind != TriggerKind.GITHUB:
-        return f"{server}/api/v4/projects/{quote(path, safe='')}"
-    is_hosted = url.netloc == "github.com" or url.netloc.endswith(".ghe.com")
-    api = f"https://api.{url.netloc}" if is_hosted else f"{server}/api/v3"
-    workflow = address.partition("/workflows/")[2].partition("?")[0] or "release.yml"
-    return f"{api}/repos/{path}/actions/workflows/{workflow}"
+    def clean(self) -> None:
+        """Require a token, unless the GitHub App can start the workflow."""
+        fields = self.cleaned_data
+        if self.errors or fields["secret"]:
+            return
+        if not uses_github_app(fields["kind"], fields["secret"]):
+            self.add_error("secret", "Enter a token.")
+        elif error := find_app_error(self.project.pk, fields["address"].rstrip("/")):
+            self.add_error("secret", error)
 
 
 def set_pipeline_trigger(

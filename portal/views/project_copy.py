@@ -13,7 +13,7 @@ from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.views.page import FormPage
 from catalog.views.preview import Preview, PreviewMixin
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
-from portal.configuration.copying.ci_identity import TOKEN_LIFETIME
+from integrations.ci_identity.pipelines.tokens import TOKEN_LIFETIME
 from portal.configuration.copying.lines import MAX_PROJECTS, parse_projects
 from portal.configuration.copying.plan import CopyPlan, plan_copies
 from portal.configuration.copying.projects import copy_project

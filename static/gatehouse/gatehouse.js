@@ -211,6 +211,15 @@
       choice.addEventListener("change", show);
       show();
     }
+    for (const text of scope.querySelectorAll("[data-help-for]")) {
+      const [name, value] = text.dataset.helpFor.split("=");
+      const choice = text.closest("form")?.elements[name];
+      if (!choice || text.dataset.wired) continue;
+      text.dataset.wired = "yes";
+      const show = () => { text.hidden = choice.value !== value; };
+      choice.addEventListener("change", show);
+      show();
+    }
   }
 
   // Announces the status of a refreshed section only when it changes.

@@ -36,6 +36,7 @@ class Repository:
 
     def commit(self, author: str, message: str, files: dict[str, str]) -> None:
         for name, text in files.items():
+            (self.path / name).parent.mkdir(parents=True, exist_ok=True)
             (self.path / name).write_text(text)
             (self.path / name).chmod(0o755 if name.endswith(".sh") else 0o644)
         identity = f"-c user.name={author.title()} -c user.email={author}@example.com"

@@ -28,6 +28,7 @@ echo "<testsuite name='unit'><testcase name='total'>${FLAKY:+<failure/>}</testca
 BUILD += COPY_SCAN
 DEPLOY = """\
 #!/bin/sh -e
+[ -z "$GITLAB_CI" ] || [ "$CI_ENVIRONMENT_NAME" = "$1" ] || [ -n "$NAMES_NO_ENVIRONMENT" ]
 echo "$1 ${GATEHOUSE_CHANGE_REQUEST:-none} $GATEHOUSE_RELEASE $(cat VERSION)" \\
   "sha256:$(sha256sum dist/orders.tar.gz | cut -c1-64)" >> LOG
 """
@@ -44,7 +45,7 @@ class Service:
     def close(self) -> None:
         self.provider.close()
 
-    def set_up(self, *, trigger: bool, report_only=False) -> None:
+    def set_up(self, *, trigger: bool, report_only=False, file_name="") -> None:
         """Follow the wizard, and commit its pipeline unedited. Without a trigger, it uses a token."""
         reader, provider = self.reader, self.provider
         create_first_account(reader)
@@ -57,6 +58,9 @@ class Service:
             "Where builds are kept": reader.directory / "builds",
         }.items():
             reader.enter(f"`{value}` in **{label}")
+        if file_name:
+            reader.enter(f"`{file_name}` in **Pipeline file")
+            provider.use_file(file_name)
         if trigger:
             reader.follow(f"""
                 Select **Create pipeline**, and select **Add a trigger**.
@@ -67,9 +71,12 @@ class Service:
         else:
             reader.follow("Check **Use a token instead of OIDC**, and select **Create pipeline**.")
             provider.variables["GATEHOUSE_TOKEN"] = copy(reader, "New token for your pipeline")
-        (self.repository.path / provider.file_name).parent.mkdir(parents=True, exist_ok=True)
+            provider.variables["GATEHOUSE_DEPLOY_TOKEN"] = copy(
+                reader, "New token for the deployment job"
+            )
         files = {
             provider.file_name: copy(reader, "Your pipeline"),
+            **{name: copy(reader, name) for name in provider.other_files},
             "build.sh": BUILD,
             "deploy.sh": DEPLOY.replace("LOG", str(self.log)),
         }

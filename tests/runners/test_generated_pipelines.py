@@ -62,8 +62,13 @@ def test_waiting_jobs_and_a_manual_run(service, reader):
     label = service.find("1.0.0", "queued", "staging")
     [message] = wait_for(read_requests_for_a_run, 90)
     assert label in message["title"] and "https://git.example.com/acme/orders/" in message["text"]
+    refused = service.provider.run_manually(request=label, environment="production")
+    assert "is for staging, but this job's environment is production" in check(
+        refused, passes=False
+    )
+    del service.provider.variables["GATEHOUSE_TOKEN"]  # the job has a token of its own
     for _ in range(2):
-        check(service.provider.run_manually(request=label))
+        check(service.provider.run_manually(request=label, environment="staging"))
 
     assert service.list_deployed("staging") == ["1.0.0", "1.1.0", "1.0.0"]
     assert service.list_deployed() == ["1.1.0"]

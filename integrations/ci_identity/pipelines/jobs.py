@@ -17,6 +17,8 @@ SIGN_IN: Final = (
     "# Sign in to your cloud here, so that its credentials do not expire during the wait."
 )
 MANUAL_JOB: Final = "run-request"
+JOB_PREFIX: Final = "gatehouse-"
+"""Starts the names of jobs that share a file with the team's."""
 _CLI: Final = "python3 gatehouse"
 _FAILS_OPEN: Final = '[ "${GATEHOUSE_FAIL_OPEN:-}" = 1 ]'
 _IS_OUTAGE: Final = f"[ ! -s gatehouse ] && {_FAILS_OPEN}"
@@ -41,12 +43,14 @@ class Job(NamedTuple):
     Attributes:
         deploy: the commands that follow the approval and the sign-in to a cloud, whose credentials
             would expire during the wait.
+        environment: where it runs the team's deployment command. The manual job's is an input.
     """
 
     name: str
     commands: Sequence[str]
     needs: str = ""
     deploy: Sequence[str] = ()
+    environment: str = ""
 
     @property
     def is_manual(self) -> bool:
@@ -67,10 +71,10 @@ class Job(NamedTuple):
 
     def split(self) -> list["Job"]:
         """Wait in a job of its own, so that a job's time limit cannot cut the deployment short."""
-        if not self.deploy:
+        if not self.environment:
             return [self]
         wait = Job(self.name.replace("deploy", "wait", 1), self.commands, self.needs)
-        return [wait, Job(self.name, [_TRY_DOWNLOAD, SIGN_IN, *self.deploy], wait.name)]
+        return [wait, self._replace(commands=[_TRY_DOWNLOAD], needs=wait.name)]
 
 
 def _join(commands: Sequence[str]) -> str:
@@ -81,12 +85,16 @@ def _join(commands: Sequence[str]) -> str:
     return "\n".join([*first, last])
 
 
-def build_jobs(plan: PipelinePlan, *, timeout: str, tag: str) -> list[Job]:
+def build_jobs(
+    plan: PipelinePlan, *, timeout: str, tag: str, is_given_environment: bool = True
+) -> list[Job]:
     """Return the build, each environment's job unless Gatehouse starts it, and the manual job.
 
     Args:
         timeout: how long a job waits for an approval.
         tag: the shell expression for the tag that is being built.
+        is_given_environment: whether the manual job gets GATEHOUSE_ENVIRONMENT, by which the CI
+            system chooses its secrets. Otherwise it deploys to the request's environment.
     """
     label = (
         f'printf %s "{tag}" | tr -c "A-Za-z0-9.+_-" -'
@@ -104,14 +112,19 @@ def build_jobs(plan: PipelinePlan, *, timeout: str, tag: str) -> list[Job]:
                     needs=jobs[-1].name
                 )
             )
-    manual = [
-        _DOWNLOAD,
-        f'environment=$({_CLI} checkout "$GATEHOUSE_REQUEST"{"" if plan.branch else " --tags"})',
-        "# Sign in to your cloud for $environment here.",
-        *remove_old_builds(plan),
-        _deploy(plan, '"$environment"', ' --request "$GATEHOUSE_REQUEST"'),
-    ]
-    return [*jobs, Job(MANUAL_JOB, manual)] if plan.runs_deploy_command else jobs
+    if plan.runs_deploy_command:
+        jobs.append(_build_manual_job(plan, is_given_environment=is_given_environment))
+    return jobs
+
+
+def _build_manual_job(plan: PipelinePlan, *, is_given_environment: bool) -> Job:
+    checkout = f'{_CLI} checkout "$GATEHOUSE_REQUEST"{"" if plan.branch else " --tags"}'
+    if is_given_environment:
+        checkout += ' --environment "$GATEHOUSE_ENVIRONMENT"'
+    else:
+        checkout = f"GATEHOUSE_ENVIRONMENT=$({checkout})"
+    deploy = _deploy(plan, '"$GATEHOUSE_ENVIRONMENT"', ' --request "$GATEHOUSE_REQUEST"')
+    return Job(MANUAL_JOB, [_DOWNLOAD, checkout], deploy=[*remove_old_builds(plan), deploy])
 
 
 def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
@@ -172,7 +185,8 @@ def _build_environment_job(
         *(f"  {command}" for command in during_outage),
         "fi",
     ]
-    return Job(f"deploy-{name}", [_TRY_DOWNLOAD, wait], deploy=[*fallback, _deploy(plan, name)])
+    deploy = [*fallback, _deploy(plan, name)]
+    return Job(f"deploy-{name}", [_TRY_DOWNLOAD, wait], deploy=deploy, environment=name)
 
 
 def _detect_outage(environment: str) -> str:

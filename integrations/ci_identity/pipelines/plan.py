@@ -1,16 +1,19 @@
 """What a project's pipeline has to do, derived from its current configuration."""
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Final
 
 from django.conf import settings
 
-from catalog.models import ArtifactKind, Environment, Project
+from catalog.models import ApiToken, ArtifactKind, Environment, Project
+from catalog.models.service_account import DEPLOYMENT_JOB_SCOPES
 from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document.descriptions import get_required_reports
 from releases.states import PIPELINE_EXECUTOR
 
 DEFAULT_BUILD_OUTPUT: Final = "image.json"
+DEPLOY_TOKEN_NAME: Final = "Deployment job"  # noqa: S105 -- a name
 
 
 class PipelinePlan:
@@ -80,6 +83,12 @@ class PipelinePlan:
     @property
     def runs_deploy_command(self) -> bool:
         return any(map(is_pipeline_target, self.environments))
+
+    @cached_property
+    def has_deploy_token(self) -> bool:
+        """Whether the project has a token that can only deploy."""
+        tokens = ApiToken.objects.usable().filter(user__service_account__project=self.project)
+        return tokens.filter(name=DEPLOY_TOKEN_NAME, scopes=list(DEPLOYMENT_JOB_SCOPES)).exists()
 
     @property
     def fails_open(self) -> bool:

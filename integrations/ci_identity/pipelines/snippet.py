@@ -1,11 +1,13 @@
 """The pipeline that pages offer for copying."""
 
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from catalog.models import ApiToken, Project
 from integrations.ci_identity.models import Trust
 from integrations.ci_identity.pipelines.plan import PipelinePlan
-from integrations.ci_identity.pipelines.systems import CI_SYSTEMS, CiSystem
+from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
+from integrations.ci_identity.pipelines.systems.base import CiSystem
 
 
 class Snippet(NamedTuple):
@@ -22,6 +24,27 @@ class Snippet(NamedTuple):
             .filter(user__service_account__project=self.plan.project)
             .exists()
         )
+
+    @property
+    def is_project_system(self) -> bool:
+        return self.system is CI_SYSTEMS.get(self.plan.project.pipeline_settings.get("system", ""))
+
+    @property
+    def file_name(self) -> str:
+        chosen = self.plan.project.pipeline_settings.get("file") if self.is_project_system else ""
+        return chosen or self.system.file_name
+
+    @property
+    def other_files(self) -> Mapping[str, str]:
+        """The further files to copy, by name."""
+        return self.system.deployment_files if self.plan.runs_deploy_command else {}
+
+    @property
+    def updates(self) -> Sequence[str]:
+        """What to change in the project's pipeline. Versions after 0.6.0 always store its file."""
+        if self.is_project_system and "file" not in self.plan.project.pipeline_settings:
+            return self.system.updates
+        return ()
 
     @property
     def text(self) -> str:

@@ -23,6 +23,12 @@ def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="also accept a commit that only a tag contains, if your trust accepts tags",
     )
+    parser.add_argument(
+        "--environment",
+        default=argparse.SUPPRESS,  # an empty value is checked too
+        metavar="NAME",
+        help="the environment whose secrets this job has; refuse a request for another one",
+    )
 
 
 def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
@@ -34,6 +40,8 @@ def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
         raise CommandError(
             EXIT_USAGE, f"CR-{number} is for {request['project']}, not {args.project}."
         )
+    if "environment" in args:
+        require_environment(request, args.environment)
     commit = client.get(f"change-requests/{number}/pipeline-run/")["commit"]
     if not commit:
         raise CommandError(
@@ -50,6 +58,17 @@ def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
     if not client.console.as_json:
         print(request["environment"])
     return EXIT_SUCCESS
+
+
+def require_environment(request: Mapping[str, Any], name: str) -> None:
+    """Otherwise a commit that only staging has accepted would run with production's secrets."""
+    expected = request["environment"]
+    if name != expected:
+        raise CommandError(
+            EXIT_USAGE,
+            f"CR-{request['number']} is for {expected}, but this job's environment is "
+            f"{name or 'not set'}. Start the job again with the environment {expected}.",
+        )
 
 
 def check_out_trusted_commit(commit: str, *, accepts_tags: bool) -> None:

@@ -2,16 +2,11 @@
 
 import re
 from collections.abc import Sequence
-from datetime import timedelta
 from typing import Final
 from urllib.parse import urlsplit
 
-from django.utils import timezone
-
-from catalog.actions.issue_token import issue_token
 from catalog.errors import InvalidInput
 from catalog.models import ServiceAccount, User
-from catalog.models.service_account import CI_JOB_SCOPES
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.ci_identity.issuers.registry import get_issuer_types
 from integrations.ci_identity.models import Trust
@@ -19,7 +14,6 @@ from portal.configuration.copying.new_project import NewProject
 from portal.configuration.copying.template import CI_ROLE
 from portal.configuration.state import ProjectState
 
-TOKEN_LIFETIME: Final = timedelta(days=90)
 _OWNER_CLAIMS: Final = frozenset({"repository_owner_id", "namespace_id"})
 _WORKFLOW_CLAIMS: Final = frozenset({"workflow_ref", "job_workflow_ref", "ci_config_ref_uri"})
 
@@ -41,14 +35,6 @@ def find_ci_identity(state: ProjectState) -> tuple[str, list[Trust]]:
     return username, [
         row for row in own if (row.issuer, row.identity) == (own[0].issuer, own[0].identity)
     ]
-
-
-def issue_ci_token(account: ServiceAccount, *, by: User) -> str:
-    """Return the text of a new token."""
-    expires_at = timezone.now() + TOKEN_LIFETIME
-    return issue_token(
-        account.user, name="CI pipeline", scopes=CI_JOB_SCOPES, expires_at=expires_at, by=by
-    )[1]
 
 
 def copy_trusts(

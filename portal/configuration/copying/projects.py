@@ -25,6 +25,8 @@ from catalog.protection.proposal_context import review_together
 from common.db.nesting import call_nested
 from deployments.lifecycle.setup_protection import find_awaiting_reviewer
 from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT
+from integrations.ci_identity.pipelines.snippet import build_snippet
+from integrations.ci_identity.pipelines.tokens import PipelineTokens, issue_pipeline_tokens
 from integrations.git_providers.actions.add_repository import add_repository
 from portal.configuration.copying import ci_identity
 from portal.configuration.copying.new_project import NewProject
@@ -40,12 +42,13 @@ _INTERRUPTED: Final = "Other work needed the same objects. No project was create
 
 @dataclass(frozen=True)
 class CopiedProject:
-    """A new project. ``token`` is empty if it has an OIDC trust."""
+    """A new project. Its tokens are empty if it has an OIDC trust."""
 
     project: Project
     account: str
     repository: str
     token: str
+    deploy_token: str
 
 
 @dataclass
@@ -116,15 +119,17 @@ class _Copier:
             "running_version": new.running_version,
         }
         pipeline["build_output"] = self._rename_output(pipeline["build_output"], new)
-        project = set_pipeline_settings(
-            project, **pipeline, files=self.source.pipeline_files, by=self.user
-        )
+        files = [*self.source.pipeline_files, *build_snippet(self.source).system.included_files]
+        project = set_pipeline_settings(project, **pipeline, files=files, by=self.user)
         self._add_repository(project, new.repository)
         account = project.service_accounts.get()
         claims = self.trusts[new.slug]
         ci_identity.copy_trusts(claims, account, by=self.user)
-        token = "" if claims else ci_identity.issue_ci_token(account, by=self.user)
-        self.result.copies.append(CopiedProject(project, new.account, new.repository, token))
+        tokens = PipelineTokens()
+        if not claims:
+            snippet = build_snippet(project)
+            tokens = issue_pipeline_tokens(account, snippet, name="CI pipeline", by=self.user)
+        self.result.copies.append(CopiedProject(project, new.account, new.repository, *tokens))
 
     def _rename_output(self, path: str, new: NewProject) -> str:
         """Replace the source's slug where it is a whole word, but not in a file extension."""

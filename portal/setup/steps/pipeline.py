@@ -1,22 +1,18 @@
 """Setup step: create the CI service account, and let the pipeline sign in as it."""
 
 from contextlib import suppress
-from datetime import timedelta
 from typing import Any, Final
 
 from django import forms
 from django.urls import reverse
-from django.utils import timezone
 
 from catalog.actions.create_service_account import create_service_account
 from catalog.actions.declare_artifact import declare_artifact
 from catalog.actions.grant_membership import grant_membership
-from catalog.actions.issue_token import issue_token
 from catalog.actions.set_pipeline_settings import set_pipeline_settings
 from catalog.actions.update_project import update_project
 from catalog.artifacts.source_paths import ANY_ARTIFACT, MAX_PATHS
 from catalog.models import ArtifactKind, Role, ServiceAccount
-from catalog.models.service_account import CI_JOB_SCOPES
 from catalog.permissions import Permission
 from catalog.protection.errors import ApprovalRequired
 from catalog.protection.proposal_context import review_together
@@ -24,6 +20,7 @@ from common.forms.outdated import reject_if_outdated
 from integrations.ci_identity.pipelines.plan import DEFAULT_BUILD_OUTPUT
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
+from integrations.ci_identity.pipelines.tokens import issue_pipeline_tokens
 from integrations.git_providers.actions.set_release_branches import set_release_branches
 from portal.setup.bindings import (
     bind_image,
@@ -40,7 +37,6 @@ from portal.setup.step import OneTimeResult, SetupStep, StepProgress
 
 _CI_ROLE: Final = "ci"
 _BUILD_FILES: Final = ("Dockerfile", "build.sh", "deploy.sh")
-_TOKEN_LIFETIME: Final = timedelta(days=90)
 
 
 class PipelineStep(SetupStep):
@@ -69,6 +65,9 @@ class PipelineStep(SetupStep):
         if not state.has_ci_credential:
             return StepProgress()
         messages, links = ["Waiting for the first build. This page updates automatically."], []
+        system = CI_SYSTEMS.get(state.project.pipeline_settings.get("system", ""))
+        if system and system.no_build_hint:
+            messages.append(system.no_build_hint)
         if (token := find_newest_token(state)) and not token.is_confirmed:
             messages.append("Production is protected, so ask your reviewer to confirm the token.")
             url = reverse("catalog:config-change", args=[token.confirmation_id])
@@ -81,6 +80,7 @@ class PipelineStep(SetupStep):
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:
         """Create the service account if needed, and an OIDC trust or a token that is shown only once."""
         kind, previous_branch = fields["system"], state.project.pipeline_settings.get("branch")
+        system = CI_SYSTEMS[kind]
         saved = set_pipeline_settings(
             state.project,
             system=kind,
@@ -89,7 +89,8 @@ class PipelineStep(SetupStep):
             build_store=fields.get("build_store", ""),
             running_version=fields["running_version"],
             build_output=fields["build_output"] or DEFAULT_BUILD_OUTPUT,
-            files=[CI_SYSTEMS[kind].file_name, *_BUILD_FILES],
+            file=fields["file"],
+            files=[fields["file"] or system.file_name, *system.included_files, *_BUILD_FILES],
             other_images=[row.name for row in state.images if row.name not in fields["image"]],
             by=state.caller,
         )
@@ -114,15 +115,12 @@ class PipelineStep(SetupStep):
                 "Saved. Your token is still valid. If you need a new one, select "
                 "“Change connection” and “Create another token”."
             )
-        _, token = issue_token(
-            account.user,
-            name=CI_SYSTEMS[kind].title,
-            scopes=CI_JOB_SCOPES,
-            expires_at=timezone.now() + _TOKEN_LIFETIME,
-            by=state.caller,
-        )
         snippet = build_snippet(state.project, kind)._replace(uses_oidc=False)
-        return OneTimeResult({"token": token, "snippet": snippet})
+        with review_together():
+            tokens = issue_pipeline_tokens(account, snippet, name=system.title, by=state.caller)
+        return OneTimeResult(
+            {"token": tokens.build, "deploy_token": tokens.deploy, "snippet": snippet}
+        )
 
 
 def _set_source_paths(state: SetupState, folders: list[str] | None) -> None:

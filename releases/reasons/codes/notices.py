@@ -50,7 +50,7 @@ class Notice(ReasonCode):
         "pipeline_run_needed",
         "The request can be deployed, but no pipeline run is waiting for it.",
         Actor.CONTRIBUTOR,
-        "Start the pipeline's manual run, and enter this request's number.",
+        "Start the pipeline's manual run, and enter this request's number and environment.",
     )
     ALIASES_PENDING = (
         "aliases_pending",

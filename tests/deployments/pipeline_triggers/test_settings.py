@@ -9,6 +9,7 @@ from catalog.protection.errors import ApprovalRequired
 from catalog.secrets.actions import set_secret
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.models import Target
+from integrations.git_providers.actions.add_repository import add_repository
 from tests import factories
 from tests.deployments.pipeline_triggers.scenario import add_trigger, build_trigger
 from tests.integrations.ci_gates.test_clearance import browser
@@ -70,6 +71,12 @@ def test_key_is_shared_with_triggers_but_not_with_a_protected_webhook_target(wor
 
 
 def test_form_accepts_the_urls_that_people_copy(world):
+    add_repository(
+        world.project,
+        address="https://example.com/gitlab/acme/api",
+        gitlab_url="https://example.com/gitlab",
+        by=factories.admin(),
+    )
     github = "repos/acme/orders/actions/workflows"
     for kind, entered, address in [
         (
@@ -92,6 +99,21 @@ def test_form_accepts_the_urls_that_people_copy(world):
             "https://gitlab.com/acme/api/orders/-/pipelines",
             "https://gitlab.com/api/v4/projects/acme%2Fapi%2Forders",
         ),
+        (
+            "azure",
+            "https://dev.azure.com/acme/Order Desk/_build?definitionId=7&_a=summary",
+            "https://dev.azure.com/acme/Order%20Desk/_apis/pipelines/7",
+        ),
+        (
+            "azure",
+            "acme.visualstudio.com/Order%20Desk/_apps/hub/ms.vss-build-web.ci-designer-hub?pipelineId=7",
+            "https://acme.visualstudio.com/Order%20Desk/_apis/pipelines/7",
+        ),
+        (
+            "gitlab_inputs",
+            "https://example.com/gitlab/acme/api",
+            "https://example.com/gitlab/api/v4/projects/acme%2Fapi",
+        ),
     ]:
         fields = {"kind": kind, "address": entered, "ref": "main", "secret_value": "a new value"}
         page = browser(factories.admin()).post(FORM, fields, follow=True).text
@@ -99,6 +121,15 @@ def test_form_accepts_the_urls_that_people_copy(world):
             Target.objects.get(environment=world.staging).options["trigger"]["address"] == address
         )
         assert "--detach" in page and "a new value" not in page
+
+
+def test_form_names_what_is_missing(world):
+    for fields, message in [
+        ({"kind": "azure", "address": "https://dev.azure.com/acme/shop/_git/api"}, "definitionId"),
+        ({"kind": "gitlab_inputs", "address": "https://gitlab.com/acme/api"}, "Enter a token."),
+        ({"kind": "github", "address": "acme/api"}, "Settings &gt; GitHub App"),
+    ]:
+        assert message in browser(factories.admin()).post(FORM, fields | {"ref": "main"}).text
 
 
 def test_form_needs_permission_and_one_review(world, tool):

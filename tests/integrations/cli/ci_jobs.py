@@ -11,6 +11,7 @@ from urllib.parse import quote
 import yaml
 
 from integrations.ci_identity import pipelines
+from integrations.ci_identity.pipelines.jobs import JOB_PREFIX
 from tests.support.oidc_issuer import AUDIENCE
 
 PIPELINES = Path(pipelines.__file__).parent
@@ -97,10 +98,11 @@ def get_job_steps(kind, text, name):
     *_, document = yaml.safe_load_all(text)
     wait = name.replace("deploy-", "wait-")
     has_wait_job = wait != name and wait in text.replace("_", "-")
+    prefix = JOB_PREFIX if f"{JOB_PREFIX}{name}:" in text else ""
     return [
         step
         for job in ([wait, name] if has_wait_job else [name])
-        for step in _READERS[kind](document, job)
+        for step in _READERS[kind](document, prefix + job)
     ]
 
 
@@ -110,7 +112,9 @@ def _read_github(document, name):
 
 
 def _read_gitlab(document, name):
-    job = {**document[document[name]["extends"]], **document[name]}
+    template = document[document[name]["extends"]]
+    job = {**template, **document[name]}
+    job["variables"] = template["variables"] | document[name].get("variables", {})
     assert job["id_tokens"]["GATEHOUSE_ID_TOKEN"]["aud"] == AUDIENCE
     variables = {
         name: value["value"] if isinstance(value, dict) else re.sub(r"\$\w+", "", value)
@@ -121,17 +125,19 @@ def _read_gitlab(document, name):
 
 def _read_circleci(document, name):
     # circleci.com/docs/workflows, "Executing workflows for a git tag"
-    jobs = {
-        key: job for item in document["workflows"]["release"]["jobs"] for key, job in item.items()
-    }
+    release, *_ = document["workflows"].values()
+    jobs = {key: job for item in release["jobs"] for key, job in item.items()}
     assert name in document["workflows"] or "tags" in jobs[name]["filters"]
     steps = [step["run"] for step in document["jobs"][name]["steps"] if isinstance(step, dict)]
     return [(BASH, step if isinstance(step, str) else step["command"], {}) for step in steps]
 
 
 def _read_azure(document, name):
-    jobs = [job for stage in document.get("stages", [document]) for job in stage["jobs"]]
-    [steps] = [job["steps"] for job in jobs if job["job"] == name.replace("-", "_")]
+    conditions = document.get("stages", [{"always": [document]}])
+    stages = [stage for condition in conditions for group in condition.values() for stage in group]
+    jobs = {job.get("job") or job["deployment"]: job for stage in stages for job in stage["jobs"]}
+    job = jobs[name.replace("-", "_")]
+    steps = job["steps"] if "job" in job else job["strategy"]["runOnce"]["deploy"]["steps"]
     return [(["bash"], step["bash"], step.get("env", {})) for step in steps if "bash" in step]
 
 

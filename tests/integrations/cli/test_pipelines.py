@@ -201,11 +201,16 @@ def test_sample_pipeline_survives_a_rerun_and_a_second_tag(kind, run_job, world,
 
     git(source, "commit", "--quiet", "--allow-empty", "-m", "Third")
     label = ChangeRequest.objects.first().label
-    manual = [
-        (shell, script, variables | {"GATEHOUSE_REQUEST": label})
-        for shell, script, variables in get_job_steps(kind, text, "run-request")
-    ]
-    assert "already deployed" in check(run_job(manual, "v3"))
+
+    def run_manually(environment):
+        inputs = {"GATEHOUSE_REQUEST": label, "GATEHOUSE_ENVIRONMENT": environment}
+        steps = get_job_steps(kind, text, "run-request")
+        return run_job([(shell, script, own | inputs) for shell, script, own in steps], "v3")
+
+    assert "already deployed" in check(run_manually("production"))
+    for other in ("staging", ""):
+        output = check(run_manually(other), 2)
+        assert "again with the environment production" in output and "Checked out" not in output
 
 
 @pytest.mark.parametrize("kind", list(TRUSTS))

@@ -152,7 +152,10 @@ def test_snippet_has_the_ci_system_but_not_the_running_version_of_the_source(cac
         cached_world.project, **shared, running_version="v9.9.9", by=factories.admin()
     )
     copy("Billing\nSearch, running=v1.4.2")
-    assert get_production().project.pipeline_settings == shared | {"running_version": ""}
+    assert get_production().project.pipeline_settings == shared | {
+        "running_version": "",
+        "file": "",
+    }
     assert "v1.4.2" in sign_in("admin").get("/projects/search/pipeline/").text
 
 
