@@ -78,7 +78,10 @@ SYSTEM: Final = CiSystem(
     no_build_hint="A tag or commit that a workflow pushes with its own GITHUB_TOKEN starts no "
     "workflow. Push it with a GitHub App's token, such as from actions/create-github-app-token.",
     updates=(
-        "Move the Gatehouse jobs to a workflow of their own, so that a deployment runs no other job.",
+        (
+            "Give the Gatehouse jobs a workflow of their own, so that a deployment runs no other job. "
+            "If you rename the file, also change the trigger's URL."
+        ),
         (
             "Copy the deployment jobs again. They name their `environment`, and `run-request` has a "
             "place for a sign-in step."

@@ -96,8 +96,8 @@ SYSTEM: Final = CiSystem(
     token_location="the masked CI/CD variable GATEHOUSE_TOKEN",
     deploy_token_location="the masked CI/CD variable GATEHOUSE_DEPLOY_TOKEN",
     manual_run="select New pipeline, and fill in the inputs “request” and “environment”",
-    existing_jobs=f"If that file exists, first move it to `{_OWN_JOBS_FILE}`. Its `stages` must "
-    "include `deploy`, and its `workflow` rules must allow the pushes that you release. Your jobs "
+    existing_jobs=f"Keep your own configuration in `{_OWN_JOBS_FILE}`, which it includes. Its `stages` must "
+    "have `deploy`, and its `workflow` rules must allow the pushes that you release. Your jobs "
     "run as before, but never in a deployment. The Gatehouse jobs inherit nothing from them, so "
     "add runner tags and variables to `.gatehouse`.",
     environment_hint="Each deployment runs in the GitLab environment of the same name, and gets its "
@@ -107,9 +107,9 @@ SYSTEM: Final = CiSystem(
     "your jobs in earlier stages must pass.",
     updates=(
         (
-            f"Move your own jobs to `{_OWN_JOBS_FILE}`, and copy the files below. Until then, every "
-            "deployment also runs your jobs for the default branch, and a later commit can cancel it."
+            f"Move everything except the Gatehouse parts from `.gitlab-ci.yml` to `{_OWN_JOBS_FILE}`. "
+            "Until then, every deployment also runs your jobs, and a later commit can cancel it."
         ),
-        "The new jobs name their `environment`, and build no release on a schedule.",
+        "Copy the files below. The new jobs name their `environment`, and build no release on a schedule.",
     ),
 )
