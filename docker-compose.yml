@@ -9,10 +9,11 @@ x-logging: &logging
 
 x-hardened: &hardened
   logging: *logging
-  restart: unless-stopped
+  # After a crash, the engine stops the containers that it finds, and `unless-stopped` would leave them so.
+  restart: always
   read_only: true
   cap_drop: [ALL]
-  security_opt: ["no-new-privileges:true"]
+  security_opt: ["no-new-privileges=true"]
   # /tmp is in memory, so its size is limited. Uploads are buffered here.
   tmpfs: ["/tmp:size=1g,mode=1777"]
 
@@ -74,8 +75,8 @@ services:
   postgres:
     image: postgres:18-bookworm
     logging: *logging
-    restart: unless-stopped
-    security_opt: ["no-new-privileges:true"]
+    restart: always
+    security_opt: ["no-new-privileges=true"]
     environment:
       POSTGRES_USER: postgres
       POSTGRES_PASSWORD_FILE: /run/secrets/postgres_password
@@ -335,6 +336,7 @@ services:
     secrets: [mlflow_password, mlflow_webhook_key]
     volumes: ["mlflow:/var/lib/mlflow"]
     ports: ["127.0.0.1:${MLFLOW_PORT:-5000}:5000"]
+    stop_grace_period: 30s
     depends_on:
       postgres: {condition: service_healthy}
     healthcheck:

@@ -56,7 +56,7 @@ def test_compose_passes_on_every_documented_setting(tmp_path):
 @pytest.mark.parametrize("name", sorted(DEFAULT.keys() - {"migrate"}))
 def test_long_running_service_has_health_check_and_restart_policy(name):
     assert SERVICES[name]["healthcheck"]["test"]
-    assert SERVICES[name]["restart"] == "unless-stopped"
+    assert SERVICES[name]["restart"] == "always"
 
 
 @pytest.mark.parametrize("name", OWN_SERVICES)
@@ -67,7 +67,7 @@ def test_container_runs_unprivileged_and_read_only(name):
     assert int(gid) > 0
     assert service["read_only"] is True
     assert service["cap_drop"] == ["ALL"]
-    assert "no-new-privileges:true" in service["security_opt"]
+    assert "no-new-privileges=true" in service["security_opt"]
 
 
 @pytest.mark.parametrize("name", sorted(SERVICES))
