@@ -3,7 +3,6 @@
 import json
 import re
 import threading
-import time
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from zipfile import ZipFile
@@ -11,11 +10,11 @@ from zipfile import ZipFile
 import pytest
 
 from tests.journeys.repository import Repository
+from tests.journeys.snapshots import add_snapshot_job, wait_for_findings
 from tests.journeys.team import (
     ORDERS,
     TESTS,
     accept_invitation,
-    copy,
     create_first_account,
     open_from_inbox,
     read_emailed_link,
@@ -80,40 +79,11 @@ def release(reader, repository, tag: str, pyyaml: str) -> None:
     reader.sign_in("alice")
 
 
-def add_snapshot_job(reader) -> None:
-    reader.follow("""
-        Open <http://localhost:8123/projects/orders/set-up/>, select **Add a snapshot job**,
-        and select **Create token**.
-    """)
-    (reader.directory / "snapshot-token").write_text(copy(reader, "New token for the snapshot job"))
-    script = copy(reader, "Your snapshot job").replace("/srv/orders", "~/production")
-    (reader.directory / "snapshot.sh").write_text(script)
-    reader.run("! sh ~/snapshot.sh\n")
-    assert "not confirmed" in reader.output
-    reader.follow("Select **View review**. The page shows **Confirm a new API token**.")
-    review = reader.page.url
-    reader.sign_in("bob")
-    reader.page.goto(review)
-    reader.select("Approve")
-    reader.sign_in("alice")
-
-
 def read_control(reader) -> str:
     reader.follow(
         "Open <http://localhost:8123/audit/compliance/soc2/CC8.1/?tier=production>. **Checks**"
     )
     return reader.page.locator("main .gh-badge").first.inner_text()
-
-
-def wait_for_findings(reader, count: int):
-    links = reader.page.locator("main tbody th a")
-    deadline = time.monotonic() + 90
-    reader.follow("Open <http://localhost:8123/findings/>.")
-    while links.count() != count:
-        assert time.monotonic() < deadline, reader.page.inner_text("main")
-        time.sleep(1)
-        reader.page.reload()
-    return links
 
 
 @pytest.mark.timeout(900)
