@@ -147,11 +147,11 @@ test-serving: dev  ## Deploy MLflow models to Kubernetes, Helm and Argo CD, and 
 	  $(PY) -m devkit.control_plane $(pytest) tests/serving; status=$$?; \
 	  [ $$status -eq 69 ] || exit $$status; $(call missing,the Kubernetes binaries were not found)
 
-# With Docker, ports 5000 and 8000 must be free, and the images gatehouse:local and gatehouse-mlflow:local
-# are replaced.
-test-image: dev  ## Build the production image, and follow the installation and backup pages with it
+# If an engine is running, it must have no running containers, ports 5000 and 8000 must be free, and its
+# images gatehouse:local and gatehouse-mlflow:local are replaced.
+test-image: dev  ## Install, restart, restore and upgrade the production image under Docker
 	@tests/image/bin/with-engine $(pytest) tests/image; status=$$?; \
-	  [ $$status -eq 69 ] || exit $$status; $(call missing,it needs Docker or else root with buildah and bubblewrap)
+	  [ $$status -eq 69 ] || exit $$status; $(call missing,it needs a Docker engine or else root on Debian with the programs of .ci/run)
 
 # A failure prints its steps. Repeat it with `make soak SOAK_SEED=…`.
 SOAK_RUNS ?= 60

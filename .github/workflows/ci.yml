@@ -50,6 +50,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          # The image lane upgrades from the commit of the previous release.
+          fetch-depth: ${{ matrix.target == 'test-image' && '0' || '1' }}
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}

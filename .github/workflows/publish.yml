@@ -15,6 +15,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          fetch-depth: 0  # the image lane upgrades from the commit of the previous release
       - name: Require the tag to match the package and the chart
         run: |
           version="${GITHUB_REF_NAME#v}"

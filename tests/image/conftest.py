@@ -1,6 +1,5 @@
 import os
 import sys
-from pathlib import Path
 
 import pytest
 
@@ -8,20 +7,25 @@ from devkit.launcher.ports import free_port
 
 
 def pytest_runtest_setup(item):
-    if "IMAGE_CHECKOUT" not in os.environ:
+    if "IMAGE_REPOSITORY" not in os.environ:
         pytest.skip("runs in `make test-image`")
 
 
 @pytest.fixture
-def installation():
+def installation(request, tmp_path):
+    """The current version, or the branch that an indirect parameter names."""
     from tests.image.installation import Installation  # noqa: PLC0415 -- Playwright is slow to import
 
-    installation = Installation(Path(os.environ["IMAGE_CHECKOUT"]), free_port())
+    installation = Installation(tmp_path / "gatehouse", free_port())
+    installation.checkout.mkdir()
     try:
-        installation.install()
+        installation.install(getattr(request, "param", "current"))
         with installation.start_proxy() as proxy:
-            yield installation
-            proxy.terminate()
+            try:
+                installation.wait_until_ready()
+                yield installation
+            finally:
+                proxy.terminate()
     finally:
         sys.stdout.write(
             "\n".join(line for line in installation.read_log("") if '"info"' not in line)

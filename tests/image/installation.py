@@ -8,8 +8,9 @@ import subprocess
 from importlib.util import find_spec
 from pathlib import Path
 
-from tests.support.manual_reader import DOCS, PASSWORD, Reader
+from tests.support.manual_reader import PASSWORD, Reader
 from tests.support.programs import find_program
+from tests.support.wait import wait_for
 
 HOST = "gatehouse.example.com"
 MAIL_PASSWORD = "a mail password"
@@ -20,15 +21,23 @@ services:
     pull_policy: never
     command: [python, /mail/mail_server.py]
     volumes: ["./mail:/mail:ro"]
+    restart: always
     healthcheck: {disable: true}
+"""
+CURL = "curl --fail --silent --show-error --retry 90 --retry-delay 2 --retry-all-errors"
+PROJECT = "gatehouse-test"
+"""Not the Compose file's name, so that the tests never delete the volumes of a real installation."""
+USE_PREBUILT_IMAGES = """
+for image in gatehouse gatehouse-mlflow; do
+  docker tag "$image:$(git branch --show-current)" $image:local
+done
 """
 
 
-def read_blocks(page: str, heading: str, language: str = "sh") -> list[str]:
-    """Return the code blocks between the heading and the next one."""
-    text = (DOCS / "administration" / page).read_text()
-    section = text.partition(f"# {heading}\n")[2].partition("\n##")[0]
-    return re.findall(rf"^```{language}\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
+def get_docker_environment() -> dict[str, str]:
+    """Return the variables with which the `docker` command finds its engine and plugins."""
+    names = (name for name in os.environ if name in {"PATH", "HOME"} or name.startswith("DOCKER_"))
+    return {name: os.environ[name] for name in names}
 
 
 class TlsReader(Reader):
@@ -41,13 +50,27 @@ class Installation:
         self.checkout, self.port, self.url = checkout, port, f"https://localhost:{port}"
         self.ca = checkout / "company-ca.pem"
 
+    def read_page(self, page: str) -> str:
+        """Return a page of the manual, in the version that is checked out."""
+        return (self.checkout / "docs/administration" / page).read_text()
+
+    def read_blocks(self, page: str, heading: str, language: str = "sh") -> list[str]:
+        """Return the code blocks between the heading and the next one."""
+        section = self.read_page(page).partition(f"# {heading}\n")[2].partition("\n##")[0]
+        return re.findall(rf"^```{language}\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
+
     def run(self, commands: str, stdin: str = "") -> str:
-        """Run shell commands in the checkout, with this installation's addresses."""
+        """Run shell commands in the checkout, with this installation's addresses.
+
+        Other users cannot read the files that they create, as on a hardened host.
+        """
         commands = commands.replace(f"https://{HOST}", self.url).replace(f"={HOST}", "=localhost")
         commands = commands.replace("USERNAME --email ADDRESS", "alice --email alice@example.com")
+        if os.environ.get("IMAGES_ARE_PREBUILT"):
+            commands = commands.replace("compose up --build", "compose build\ndocker compose up")
+            commands = commands.replace("docker compose build", USE_PREBUILT_IMAGES)
         prelude = 'sudo() { "$@"; }\n' if os.getuid() == 0 else ""
-        names = ("PATH", "HOME", "KUBERNETES_BIN", "IMAGE_STORAGE", "DOCKER_HOST")
-        environment = {name: os.environ[name] for name in names if name in os.environ}
+        environment = get_docker_environment() | {"COMPOSE_PROJECT_NAME": PROJECT}
         result = subprocess.run(
             ["sh", "-ec", prelude + commands], cwd=self.checkout, env=environment, input=stdin,
             umask=0o027, capture_output=True, text=True, check=False, timeout=1800,
@@ -55,10 +78,11 @@ class Installation:
         assert not result.returncode, f"{commands}\n{result.stdout[-3000:]}{result.stderr[-3000:]}"
         return result.stdout
 
-    def install(self) -> None:
+    def install(self, branch: str) -> None:
+        self.run(f"git clone --shared --branch {branch} {os.environ['IMAGE_REPOSITORY']} .")
         self._create_certificates()
         self._add_mail_server()
-        configure, start = read_blocks("installation.md", "Docker Compose")[:2]
+        configure, start = self.read_blocks("installation.md", "Docker Compose")[:2]
         self.run(configure.replace("smtp.example.com", "mail").replace("=587", "=2587"))
         self.run(
             f"echo '{MAIL_PASSWORD}' >secrets/shared/mail\n"
@@ -87,7 +111,7 @@ class Installation:
 
     def start_proxy(self) -> subprocess.Popen:
         """Start nginx with the manual's server block."""
-        [server] = read_blocks("configuration.md", "Reverse proxy", "nginx")
+        [server] = self.read_blocks("configuration.md", "Reverse proxy", "nginx")
         server = server.replace("listen 443", f"listen 127.0.0.1:{self.port}")
         server = server.replace("/etc/ssl/gatehouse", str(self.checkout / "mail/server"))
         paths = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
@@ -98,6 +122,34 @@ class Installation:
         )
         options = ["-p", self.checkout, "-c", "nginx.conf", "-e", "stderr"]
         return subprocess.Popen([find_program("nginx"), *options])
+
+    def inspect_services(self) -> dict[str, dict]:
+        """Return Docker's description of the container of each service that keeps running."""
+        containers = json.loads(self.run("docker inspect $(docker compose ps --all --quiet)"))
+        by_name = {row["Config"]["Labels"]["com.docker.compose.service"]: row for row in containers}
+        names = set(self.run("docker compose config --services").split()) - {"migrate", "mail"}
+        return {name: by_name[name] for name in names}
+
+    def wait_until_ready(self) -> None:
+        self.run(f"{CURL} --cacert {self.ca} {self.url}/readyz")
+
+    def wait_until_healthy(self) -> None:
+        """Wait until the health check of every service passes. Some first run after a minute."""
+
+        def list_unhealthy() -> dict[str, dict]:
+            states = {name: row["State"] for name, row in self.inspect_services().items()}
+            return {
+                name: state
+                for name, state in states.items()
+                if (state["Status"], state.get("Health", {}).get("Status"))
+                != ("running", "healthy")
+            }
+
+        try:
+            wait_for(lambda: not list_unhealthy(), 300, every=3)
+        except AssertionError as error:
+            error.add_note(json.dumps(list_unhealthy(), indent=2))
+            raise
 
     def read_log(self, service: str) -> list[str]:
         return self.run(f"docker compose logs --no-log-prefix {service} 2>&1").splitlines()

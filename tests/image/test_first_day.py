@@ -1,17 +1,15 @@
 """The installation and backup pages, followed with the production image."""
 
 import json
-import re
 import time
 from http.client import HTTPConnection
 
 import pytest
 
-from tests.image.installation import read_blocks
-from tests.journeys.repository import Repository
-from tests.journeys.team import ORDERS, TESTS, accept_invitation, set_up_project
-from tests.support.wait import wait_for
+from tests.image.team import Team
 
+KILLED = 137
+"""The exit status of a container that did not stop within its grace period."""
 RENDER = """
 import io, os, tarfile
 from deployments.rendering import render_chart
@@ -27,54 +25,6 @@ with tarfile.open(fileobj=archive, mode="w:gz") as chart:
 [rendered] = render_chart(archive.getvalue(), {}, release_name="shop", namespace="shop")
 print(os.getuid(), os.access("/var/lib/gatehouse", os.W_OK), rendered["metadata"]["name"])
 """
-REGISTER_MODEL = """
-import mlflow
-mlflow.set_tracking_uri("http://localhost:5000")
-with mlflow.start_run() as run:
-    mlflow.log_text("flavors: {}", "model/MLmodel")
-client = mlflow.MlflowClient()
-client.create_registered_model("churn")
-client.create_model_version("churn", f"{run.info.artifact_uri}/model", run.info.run_id)
-"""
-
-
-def release(reader, installation) -> None:
-    """Alice invites Bob by email, and he approves her first release."""
-    repository = Repository(reader, "orders", author="alice")
-    repository.commit("alice", "Add up an order", {"orders.py": ORDERS, "test_orders.py": TESTS})
-    set_up_project(reader, copies_links=False)
-    invitation = wait_for(lambda: installation.find_mail("bob", "nvit"), 120, every=2)
-    link = re.search(r"https://\S+", invitation["text"])[0]
-    assert link.startswith(installation.url)
-    accept_invitation(reader, "bob", link)
-
-    reader.run("git tag v1.0.0\nsh ~/release.sh &\n")
-    wait_for(lambda: installation.find_mail("bob", "v1.0.0"), 120, every=2)
-    reader.follow("""
-        Select **Inbox**, select **Orders v1.0.0 → production**, and select **Approve**.
-        The page shows **v1.0.0 is deployed to production**.
-
-        ```sh
-        wait $!
-        ```
-    """)
-    assert repository.read_deployments() == ["Add up an order"]
-
-
-def connect_mlflow(reader, installation) -> None:
-    installation.run(
-        "curl --silent --retry 60 --retry-delay 3 --retry-all-errors localhost:5000/health"
-    )
-    installation.run("docker compose exec -T mlflow python -", stdin=REGISTER_MODEL)
-    reader.follow("""
-        Open <http://localhost:8123/projects/orders/new-model-registry/>, and sign in as `alice`.
-        Enter `bundled` in **Name**, enter `http://mlflow:5000` in **URL**,
-        enter `*` in **Model name patterns**, and select **Add registry**.
-    """)
-    reader.open(f"{installation.url}/projects/orders/models/")
-    wait_for(
-        lambda: reader.page.reload() and "churn" in reader.page.inner_text("main"), 120, every=2
-    )
 
 
 def check_operation(reader, installation) -> None:
@@ -98,25 +48,46 @@ def check_operation(reader, installation) -> None:
     connection.close()
 
 
-def restore_on_a_new_host(reader, installation) -> None:
-    back_up, export_keys, restore = read_blocks("backup.md", "Docker Compose")
-    installation.run(back_up + export_keys)
-    reader.follow("Open <http://localhost:8123/system/>. It shows **All components are healthy**.")
+def check_graceful_stop(installation) -> None:
+    installation.run("docker compose stop")
+    states = {name: row["State"] for name, row in installation.inspect_services().items()}
+    assert not [name for name, state in states.items() if state["ExitCode"] == KILLED]
+
+
+def restore_on_the_same_host(team, installation) -> None:
+    """The backup is older than the audit log."""
+    restore = installation.read_blocks("backup.md", "Docker Compose")[3]
+    installation.run(restore)
+    installation.wait_until_ready()
+    team.resume_deployments()
+    team.check_deployed("v1.0.0")
+    installation.run("docker compose exec web python manage.py audit_doctor")
+
+
+def restore_on_a_new_host(team, installation) -> None:
     installation.run("docker compose down --volumes\nmv secrets/shared . && rm -r secrets")
+    restore = installation.read_blocks("backup.md", "Docker Compose")[2]
     installation.run(f"mkdir secrets && mv shared secrets\n{restore}")
-    wait_for(lambda: reader.page.request.get(f"{installation.url}/readyz").ok, 180, every=2)
-    reader.follow("""
-        Open <http://localhost:8123/change-requests/CR-2/>, and sign in as `bob`.
-        It shows **v1.0.0 is deployed to production**.
-    """)
-    installation.run("docker compose exec -T web python manage.py audit_doctor")
+    installation.wait_until_ready()
+    team.check_deployed("v1.0.0")
+    team.resume_deployments()
+    team.request("v1.1.0")
+    team.approve("v1.1.0")
+    team.check_health()
 
 
 @pytest.mark.enable_socket
+@pytest.mark.timeout(1800)
 def test_first_day(reader, installation):
-    wait_for(lambda: reader.page.request.get(f"{installation.url}/readyz").ok, 180, every=2)
-    reader.follow("Open <http://localhost:8123/>, and sign in as `alice`.")
-    release(reader, installation)
-    connect_mlflow(reader, installation)
+    team = Team(reader, installation)
+    team.request("v1.0.0")
+    team.approve("v1.0.0")
+    team.connect_mlflow()
     check_operation(reader, installation)
-    restore_on_a_new_host(reader, installation)
+
+    back_up, export_keys = installation.read_blocks("backup.md", "Docker Compose")[:2]
+    installation.run(back_up + export_keys)
+    team.check_health()
+    check_graceful_stop(installation)
+    restore_on_the_same_host(team, installation)
+    restore_on_a_new_host(team, installation)
