@@ -1,4 +1,4 @@
-"""A journey: a service runs in a container, is rolled back, and is replaced by hand.
+"""A journey: a service runs in a container, is rolled back, and is replaced manually.
 
 Gatehouse runs outside Docker here, because a snapshot lists every container on the host.
 """

@@ -1,4 +1,4 @@
-"""Docker restarts what was killed, and the pipeline that waited meanwhile deploys."""
+"""Docker restarts killed services, and a pipeline that was waiting still deploys."""
 
 import os
 import signal

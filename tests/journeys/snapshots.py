@@ -1,4 +1,4 @@
-"""The steps of journeys that report what runs on a host."""
+"""The snapshot and drift steps that journeys share."""
 
 import time
 
