@@ -115,6 +115,29 @@ class NamesField(TargetField):
         )
 
 
+class FlagField(TargetField):
+    """An option that is off by default."""
+
+    @property
+    def empty(self) -> bool:
+        return False
+
+    def on_form(self, help_text: str) -> forms.Field:
+        return forms.BooleanField(required=False, label=self.label, help_text=help_text)
+
+    def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
+        return serializers.BooleanField(required=False, help_text=self.for_clients)
+
+    def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
+        return serializers.BooleanField(**self._response_options() | {"default": False})
+
+    def display(self, target: Target) -> str:
+        return "Yes" if self.of(target) else ""
+
+    def complaints(self, target: Target) -> FieldErrors:
+        return {} if isinstance(self.of(target), bool) else {self.name: ["Use true or false."]}
+
+
 class AddressField(TargetField):
     """A URL field."""
 

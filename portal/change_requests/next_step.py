@@ -253,9 +253,12 @@ def _describe_pull_request(detail: ChangeRequestDetail) -> NextStep | None:
     deployment = detail.deployment
     if step is None or deployment is None or deployment.tries or "landed" in step.record:
         return None
+    title = "Merge the revert to roll back" if deployment.reason else "Pull request is open"
+    if step.record.get("merges"):
+        title = "Waiting to merge the revert" if deployment.reason else "Waiting to merge"
     return NextStep(
         tone="bad" if deployment.reason else "warn",
-        title="Merge the revert to roll back" if deployment.reason else "Pull request is open",
+        title=title,
         text=f"{deployment.reason} {step.sentence}".strip(),
     )
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlsplit
 
+from tests.support.fake_merge_rules import MergeRules
 from tests.support.git_repository import GitRepository
 
 TOKEN = "forge-token-0123456789"
@@ -39,12 +40,14 @@ class FakeForge:
         lost: the ``METHOD suffix`` of the next request that is handled but answered with 502.
         files: the content of other paths, such as those of a chart repository.
         pipeline: GitLab's ``head_pipeline``. ``pipeline_statuses`` has the statuses by ID and commit.
+        rules: the protection of branch main, and the API that merges under it.
     """
 
     def __init__(self, directory):
         self.repository = GitRepository(directory / "acme" / "deploy.git")
         self.pulls, self.statuses, self.hooks, self.lost, self.requests = [], {}, {}, "", []
         self.files, self.pipeline, self.pipeline_statuses = {}, None, {}
+        self.rules = MergeRules(self)
         forge = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -77,12 +80,12 @@ class FakeForge:
     @property
     def status(self):
         """The status of the latest pull request's head."""
-        return self.statuses.get(self._get_head(self.pulls[-1]))
+        return self.statuses.get(self.get_head(self.pulls[-1]))
 
     def merge(self, pull=None):
         """Squash a pull request, by default the latest, whatever its status, and delete its branch."""
         pull, git = pull or self.pulls[-1], self.repository.git
-        tree = git("merge-tree", "--write-tree", pull.base, self._get_head(pull)).strip()
+        tree = git("merge-tree", "--write-tree", pull.base, self.get_head(pull)).strip()
         pull.merged_as = git("commit-tree", tree, "-p", pull.base, "-m", "Squashed").strip()
         pull.state = "merged"
         git("update-ref", f"refs/heads/{pull.base}", pull.merged_as)
@@ -131,12 +134,15 @@ class FakeForge:
         return int(fields.pop("Status", "200")[:3]), fields, content
 
     def _call_api(self, method, url, headers, fields):
-        is_github = url.path.startswith(_GITHUB)
+        is_github = not url.path.startswith(_GITLAB)
         token = headers.get("authorization" if is_github else "private-token")
         if token != (f"Bearer {TOKEN}" if is_github else TOKEN):
             return 401, {"message": "Bad credentials"}
         describe = self._describe_for_github if is_github else self._describe_for_gitlab
-        _, collection, *rest = url.path.removeprefix(_GITHUB if is_github else _GITLAB).split("/")
+        path = url.path.removeprefix(_GITHUB if is_github else _GITLAB)
+        if response := self.rules.handle(method, path, fields, is_github=is_github):
+            return response
+        _, collection, *rest = path.split("/")
         if collection == "statuses":
             return self._set_status(rest[0], fields, is_github=is_github)
         assert collection == ("pulls" if is_github else "merge_requests")
@@ -171,7 +177,7 @@ class FakeForge:
         self.statuses[commit] = fields["state"]
         return 201, {}
 
-    def _get_head(self, pull):
+    def get_head(self, pull):
         if pull.state == "open":
             pull.head = self.repository.tip(pull.branch)
         return pull.head
@@ -181,7 +187,7 @@ class FakeForge:
             "number": pull.number,
             "html_url": f"https://github.example.com/acme/deploy/pull/{pull.number}",
             "state": "open" if pull.state == "open" else "closed",
-            "head": {"sha": self._get_head(pull)},
+            "head": {"sha": self.get_head(pull)},
             "base": {"ref": pull.base},
             "merge_commit_sha": pull.merged_as or "e" * 40,  # the test merge
             "merged_at": pull.merged_as and "2026-01-01T00:00:00Z",
@@ -192,9 +198,11 @@ class FakeForge:
             "iid": pull.number,
             "web_url": f"https://gitlab.example.com/acme/deploy/-/merge_requests/{pull.number}",
             "state": "opened" if pull.state == "open" else pull.state,
-            "sha": self._get_head(pull),
+            "sha": self.get_head(pull),
             "target_branch": pull.base,
             "head_pipeline": self.pipeline,
+            "detailed_merge_status": self.rules.get_gitlab_status(pull),
+            "user": {"can_merge": self.rules.may_merge},
             "merge_commit_sha": None,  # a fast-forward merge
             "squash_commit_sha": pull.merged_as,
         }

@@ -14,7 +14,7 @@ from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
 from common.http.webhook_signing import SecretUnreadable
-from deployments.executors.fields import SecretField, TargetField
+from deployments.executors.fields import FlagField, SecretField, TargetField
 from deployments.executors.gitops.forges import FORGES, Forge
 from deployments.executors.gitops.reconcilers import RECONCILERS
 from deployments.executors.gitops.remote import Remote
@@ -66,6 +66,12 @@ _INVALID_PATH: Final = (
 )
 _NAME: Final = r"[a-z0-9]([a-z0-9.-]*[a-z0-9])?"
 
+MERGE_FIELD: Final = FlagField(
+    name="merge_pull_requests",
+    label="Merge pull requests",
+    help="merge each one once the change is cleared and the branch's protection allows it.",
+    for_clients="Whether Gatehouse merges its own pull requests.",
+)
 FIELDS: Final = (
     TargetField(
         name="repository_url",
@@ -120,6 +126,7 @@ FIELDS: Final = (
         choices={kind: forge.title for kind, forge in FORGES.items()},
         unset="None: push to the branch",
     ),
+    MERGE_FIELD,
     TargetField(
         name="gitlab_url",
         label="GitLab URL",
@@ -164,6 +171,7 @@ class Config:
     has_chart_path: bool
     release_name: str
     forge: str
+    merges: bool
     gitlab_url: str
     committer_email: str
     reconciler: str
@@ -184,6 +192,7 @@ class Config:
             has_chart_path=bool(values["chart_path"]),
             release_name=values["chart_release"] or values["reconciler_name"].partition("/")[2],
             forge=values["pull_requests"],
+            merges=bool(values["pull_requests"] and values["merge_pull_requests"]),
             gitlab_url=values["gitlab_url"].rstrip("/"),
             committer_email=values["committer_email"],
             reconciler=values["reconciler"],

@@ -5,7 +5,8 @@ The step's record is written before each external change:
 * ``attempts``: each commit that was about to be pushed, with its parent;
 * ``pull``: the pull request's number, which survives a squash merge, unlike a commit or a trailer;
 * ``statuses``: the last status of each head commit and GitLab pipeline; empty while it is being published;
-* ``checked``: the head and base commits that were last compared with the approval.
+* ``checked``: the head and base commits that were last compared with the approval;
+* ``merges``: whether Gatehouse merges the pull request itself.
 
 Admission enforcement sets ``hold`` in it to the reason why the cluster would reject the change.
 """
@@ -14,7 +15,7 @@ from abc import ABC, abstractmethod
 from contextlib import suppress
 from datetime import timedelta
 from functools import cached_property
-from typing import Final
+from typing import Final, NoReturn
 
 from django.utils import timezone
 
@@ -22,6 +23,8 @@ from deployments.executors.gitops.change import Change
 from deployments.executors.gitops.forges import Forge, PullRequest, Status
 from deployments.executors.gitops.git import PushRejected
 from deployments.executors.gitops.identity import PULL_REQUEST_PREFIX
+from deployments.executors.gitops.merging import get_merger
+from deployments.executors.gitops.merging.base import MergeBlocked, Obstacle
 from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.work import DeploymentBlocked, Work
 from deployments.models import Deployment, DeploymentStep, StepState, StepType
@@ -61,7 +64,7 @@ class Delivery(ABC):
 
     def deliver(self) -> str:
         """Return the branch's commit that has the change, or suspend until there is one."""
-        return self._merge() if self.change.config.forge else self._push()
+        return self._deliver_pull_request() if self.change.config.forge else self._push()
 
     def cancel(self) -> str:
         """Close the pull request. Return the base of the change if it reached the branch regardless."""
@@ -140,45 +143,92 @@ class Delivery(ABC):
             return self._forge.get(number)
         return self._forge.find(self.head_branch) if self._attempts else None
 
-    def _merge(self) -> str:
+    def _deliver_pull_request(self) -> str:
         pull = self._find_pull_request()
         if pull is None:
             base = self.clone.fetch(self.branch)
             if not (commit := self._commit(base)):
                 return base
-            self.clone.push(commit, self.head_branch, force=True)
-            body = (
-                f"Merging this pull request deploys it. See {self.change.url} for the approvals and "
-                "the manifest diff. Gatehouse closes the pull request if its changes are edited."
-            )
-            pull = self._forge.create(self.head_branch, self.branch, self.title, body)
+            pull = self._open_pull_request(commit)
         if "pull" not in self.step.record:
-            checked = [*self._attempts, self.step.record["base"]]
-            self.work.remember(self.step, pull=pull.number, pull_url=pull.url, checked=checked)
+            self.work.remember(
+                self.step,
+                pull=pull.number,
+                pull_url=pull.url,
+                checked=[*self._attempts, self.step.record["base"]],
+                merges=self.change.config.merges,
+            )
+        if pull.is_open and pull.base_branch == self.branch:
+            pull = self._advance(pull)
+        return self._accept_merge(pull)
+
+    def _open_pull_request(self, commit: str) -> PullRequest:
+        self.clone.push(commit, self.head_branch, force=True)
+        body = (
+            f"Merging this pull request deploys it. See {self.change.url} for the approvals and "
+            "the manifest diff. Gatehouse closes the pull request if its changes are edited."
+        )
+        if self.change.config.merges:
+            body += " Gatehouse merges it once the branch's protection allows that."
+        return self._forge.create(self.head_branch, self.branch, self.title, body)
+
+    def _accept_merge(self, pull: PullRequest) -> str:
+        """Return the commit of a pull request that is no longer open on the branch."""
         if pull.base_branch != self.branch:
             raise PermanentError(f"Pull request {pull} was moved to branch {pull.base_branch}.")
-        if pull.merged_as:
-            if self._statuses.get(pull.head) != "success" and (blockers := self.get_blockers()):
-                raise PermanentError(
-                    f"Pull request {pull} was merged without clearance. {blockers}"
-                )
-            return pull.merged_as
-        if not pull.is_open:
+        if not pull.merged_as:
             raise PermanentError(f"Pull request {pull} was closed without being merged.")
-        return self._wait_for_merge(pull)
+        if self._statuses.get(pull.head) != "success" and (blockers := self.get_blockers()):
+            raise PermanentError(f"Pull request {pull} was merged without clearance. {blockers}")
+        if self.change.config.merges:
+            self.work.warn(self.step, "")
+            self.clone.delete_branch(self.head_branch)
+        return pull.merged_as
 
-    def _wait_for_merge(self, pull: PullRequest) -> str:
+    def _advance(self, pull: PullRequest) -> PullRequest:
+        """Publish the status of an open pull request. Return it once it is merged, or suspend."""
         if self.work.is_past_deadline:
-            raise PermanentError(f"Pull request {pull} was not merged before the timeout.")
+            cause = self.step.record.get("warning", "")
+            raise PermanentError(
+                f"Pull request {pull} was not merged before the timeout. {cause}".strip()
+            )
         self._yield_to_urgent_request(pull)
+        self._wait_for_clearance(pull)
+        self._check_pull_request(pull)
+        for subject in pull.status_subjects:
+            self._publish(subject, "success", f"{self.change.request.label} is approved.")
+        if not self.change.config.merges:
+            self._suspend(f"Waiting for pull request {pull} to be merged.")
+        try:
+            return self._merge(pull)
+        except MergeBlocked as blocked:
+            self.work.warn(self.step, blocked.describe(pull))
+            self._suspend(blocked.describe(pull))
+
+    def _merge(self, pull: PullRequest) -> PullRequest:
+        """Merge the head commit that was checked. Clearance is the last check before the request.
+
+        After a lost response, the next turn finds the pull request merged, or checks everything again.
+        """
+        merger = get_merger(self.change.config)
+        fields = merger.prepare(pull)
+        if self._forge.get(pull.number) != pull:  # no provider has a condition for the base branch
+            raise MergeBlocked(Obstacle.CHECKING)
+        self.work.confirm()
+        self._wait_for_clearance(pull)
+        merger.merge(pull, fields)
+        merged = self._forge.get(pull.number)
+        if merged.is_open:
+            raise MergeBlocked(Obstacle.CHECKING)
+        return merged
+
+    def _wait_for_clearance(self, pull: PullRequest) -> None:
         if blockers := self.get_blockers() or self.step.record.get("hold"):
             self._withdraw(pull, "pending", blockers)
-            message = f"Pull request {pull} must not be merged yet. {blockers}"
-        else:
-            self._check_pull_request(pull)
-            for subject in pull.status_subjects:
-                self._publish(subject, "success", f"{self.change.request.label} is approved.")
-            message = f"Waiting for pull request {pull} to be merged."
+            self.work.warn(self.step, "")
+            self._suspend(f"Pull request {pull} must not be merged yet. {blockers}")
+
+    def _suspend(self, message: str) -> NoReturn:
         waited = timezone.now() - (self.step.started_at or timezone.now())
         interval = min(max(waited / 10, MIN_POLL_INTERVAL), MAX_POLL_INTERVAL)
         self.work.suspend(self.step, message, interval=interval)

@@ -19,6 +19,7 @@ from deployments.executors.gitops.git import open_clone
 from deployments.executors.gitops.helm_values import HelmLayout
 from deployments.executors.gitops.identity import find_branch_neighbors, get_branch_destinations
 from deployments.executors.gitops.images import get_images
+from deployments.executors.gitops.merging import get_merger
 from deployments.executors.gitops.namespaces import check_new_namespaces
 from deployments.executors.gitops.shared_files import BranchScan, record_usage
 from deployments.executors.gitops.sources import Sources, describe_reconciler
@@ -137,6 +138,8 @@ class GitOpsExecutor(Executor):
             except RenderError as error:
                 raise PermanentError(error.sentence) from error
         _check_forge(config)
+        if config.merges:
+            get_merger(config).test()
         if config.reconciler and (problem := describe_problem(config, read_sync_state(config))):
             raise PermanentError(problem)
         count = f"{len(manifests)} object{'' if len(manifests) == 1 else 's'}"
@@ -161,6 +164,8 @@ class GitOpsExecutor(Executor):
         _check_forge(config)
         problem = check_reconciler(config, change_request)
         action = "open a pull request for" if config.forge else "push a commit to"
+        if config.merges:
+            action = "open and merge a pull request for"
         return f"The deployment will {action} branch {config.branch}. {problem}".strip()
 
     def read_import_source(self, target: Target) -> watching.ImportSource:
@@ -207,6 +212,13 @@ class GitOpsExecutor(Executor):
     def describe_stop_limits(self, steps: Sequence[DeploymentStep], target: Target) -> list[str]:
         if not any("pull" in step.record for step in steps):
             return []
+        if Config.of(target).merges:
+            return [
+                (
+                    "If the pull request was merged, its revert is a pull request too. It waits for "
+                    "the branch's required checks and reviews."
+                )
+            ]
         return [
             (
                 "If the pull request was merged, its revert is a pull request too. Someone with write "
@@ -238,6 +250,8 @@ def _check_forge(config: Config) -> None:
 
 def _describe(signed: Mapping[str, Any]) -> str:
     method = "a pull request for" if "pull_requests" in signed else "a commit to"
+    if "merge_pull_requests" in signed:
+        method = "a pull request that Gatehouse merges, for"
     return (
         f"{method} {signed['manifest_path']} on branch {signed['branch']} of "
         f"{signed['repository_url']}{watching.describe_watch(signed)}"

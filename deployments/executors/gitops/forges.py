@@ -16,6 +16,7 @@ import orjson
 from common import github
 from common.http.guard import OutboundHostUnavailable, OutboundRequestBlocked, send
 from common.rate_limits import get_rate_limit_delay
+from deployments.executors.gitops.object_fields import get_text
 from deployments.executors.port import PermanentError, TransientError
 
 STATUS_NAME: Final = "gatehouse/approval"
@@ -25,6 +26,14 @@ _MAX_RESPONSE_BYTES: Final = 8 * 1024**2
 _COMMIT: Final = re.compile(r"[0-9a-f]{40}")
 
 Status = Literal["success", "pending", "failure"]
+
+
+class ForgeRejected(PermanentError):
+    """The provider rejected a request. ``detail`` is its own message."""
+
+    def __init__(self, sentence: str, status: int, detail: str) -> None:
+        super().__init__(sentence)
+        self.status, self.detail = status, detail
 
 
 @dataclass(frozen=True)
@@ -76,14 +85,14 @@ class Forge:
         return next(map(self._parse, self._list(branch)), None)
 
     def get(self, number: int) -> PullRequest:
-        return self._parse(self._call("GET", f"{self.collection}/{number}"))
+        return self._parse(self.call("GET", f"{self.collection}/{number}"))
 
     def create(self, branch: str, base: str, title: str, body: str) -> PullRequest:
         fields = {"head": branch, "base": base, "title": title, "body": body}
-        return self._parse(self._call("POST", self.collection, fields))
+        return self._parse(self.call("POST", self.collection, fields))
 
     def close(self, number: int) -> None:
-        self._call("PATCH", f"{self.collection}/{number}", {"state": "closed"})
+        self.call("PATCH", f"{self.collection}/{number}", {"state": "closed"})
 
     def set_status(self, commit: str, status: Status, description: str, url: str) -> None:
         """Publish the status that branch protection can require."""
@@ -92,14 +101,14 @@ class Forge:
         self._post_status(commit, fields)
 
     def _post_status(self, commit: str, fields: dict[str, str]) -> None:
-        self._call("POST", f"/statuses/{commit}", fields)
+        self.call("POST", f"/statuses/{commit}", fields)
 
     def _get_headers(self) -> dict[str, str]:
         return github.build_github_headers(self._token)
 
     def _list(self, branch: str) -> list[Any]:
         query = urlencode({"state": "all", "head": f"{self.path.partition('/')[0]}:{branch}"})
-        return list(self._call("GET", f"{self.collection}?{query}"))
+        return list(self.call("GET", f"{self.collection}?{query}"))
 
     def _read(self, item: Any) -> PullRequest:
         # While a pull request is open, GitHub's merge_commit_sha is only a test merge.
@@ -123,12 +132,26 @@ class Forge:
             pass
         raise TransientError(f"{self.title} returned an incomplete pull request.")
 
-    def _call(self, method: str, path: str, fields: dict[str, Any] | None = None) -> Any:
+    def call(
+        self, method: str, path: str, fields: dict[str, Any] | None = None, *, root: str = ""
+    ) -> Any:
+        """Like ``send``, but parse the response."""
+        try:
+            return orjson.loads(self.send(method, path, fields, root=root))
+        except orjson.JSONDecodeError as error:
+            raise TransientError(
+                f"{self.title} returned no JSON. Check the Git provider."
+            ) from error
+
+    def send(
+        self, method: str, path: str, fields: dict[str, Any] | None = None, *, root: str = ""
+    ) -> bytes:
+        """Request a path below ``root``, by default the repository's API URL, and return the body."""
         headers = {"content-type": "application/json", "user-agent": "Gatehouse"}
         try:
             response = send(
                 method,
-                self.api_url + path,
+                (root or self.api_url) + path,
                 orjson.dumps(fields) if fields else b"",
                 headers | self._get_headers(),
                 max_bytes=_MAX_RESPONSE_BYTES,
@@ -148,14 +171,20 @@ class Forge:
         if is_busy or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
             raise TransientError(f"{problem}.")
         if status >= HTTPStatus.MULTIPLE_CHOICES:
-            raise PermanentError(
+            raise ForgeRejected(
                 f"{problem} for {method} {path.partition('?')[0]}: {response.text[:200].strip()} "
-                "Check the repository URL, and that the token can write pull requests and statuses."
+                "Check the repository URL, and that the token can write pull requests and statuses.",
+                status,
+                _read_message(response.content),
             )
-        try:
-            return orjson.loads(response.content)
-        except orjson.JSONDecodeError as error:
-            raise TransientError(f"{problem}, but no JSON. Check the Git provider.") from error
+        return response.content
+
+
+def _read_message(content: bytes) -> str:
+    try:
+        return get_text(orjson.loads(content), "message")
+    except orjson.JSONDecodeError:
+        return ""
 
 
 class Gitea(Forge):
@@ -173,7 +202,7 @@ class Gitea(Forge):
 
     def _list(self, branch: str) -> list[Any]:
         """Search the newest pull requests. ``label`` keeps the name of a deleted branch."""
-        items = self._call("GET", f"{self.collection}?state=all&limit=50")
+        items = self.call("GET", f"{self.collection}?state=all&limit=50")
         return [item for item in items if item and item["head"]["label"] == branch]
 
 
@@ -189,10 +218,10 @@ class GitLab(Forge):
 
     def create(self, branch: str, base: str, title: str, body: str) -> PullRequest:
         fields = {"source_branch": branch, "target_branch": base, "title": title}
-        return self._parse(self._call("POST", self.collection, {**fields, "description": body}))
+        return self._parse(self.call("POST", self.collection, {**fields, "description": body}))
 
     def close(self, number: int) -> None:
-        self._call("PUT", f"{self.collection}/{number}", {"state_event": "close"})
+        self.call("PUT", f"{self.collection}/{number}", {"state_event": "close"})
 
     def _post_status(self, commit: str, fields: dict[str, str]) -> None:
         state = fields["state"].replace("failure", "failed")
@@ -209,7 +238,7 @@ class GitLab(Forge):
         return {"private-token": self._token}
 
     def _list(self, branch: str) -> list[Any]:
-        return list(self._call("GET", f"{self.collection}?{urlencode({'source_branch': branch})}"))
+        return list(self.call("GET", f"{self.collection}?{urlencode({'source_branch': branch})}"))
 
     def _read(self, item: Any) -> PullRequest:
         # A fast-forward merge has no merge commit.

@@ -6,7 +6,7 @@ from catalog.protection.paths import intersect_paths
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.http.guard import OutboundRequestBlocked
 from deployments.errors import InvalidTarget
-from deployments.executors.gitops.config import Config
+from deployments.executors.gitops.config import MERGE_FIELD, Config
 from deployments.executors.gitops.file_usage import get_writes
 from deployments.executors.gitops.remote import check_repository_url, get_repository_identity
 from deployments.models import Target
@@ -28,6 +28,10 @@ def check_config(config: Config) -> None:
         raise InvalidTarget.for_field(
             "gitlab_url",
             "Enter the start of the repository URL and select GitLab pull requests, or clear this field.",
+        )
+    if MERGE_FIELD.of(config.target) and not config.forge:
+        raise InvalidTarget.for_field(
+            MERGE_FIELD.name, "Select where to open pull requests, or turn off merging."
         )
     project = config.target.environment.project
     if (config.secret or config.forge) and not is_own_secret(project, config.secret):

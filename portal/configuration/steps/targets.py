@@ -52,7 +52,7 @@ def _build_settings(run: Run, entry: Entry, stored: dict[str, Any]) -> dict[str,
     is_kept = stored.get("executor") == executor.kind and not run.prune
     defaults = {"timeout_seconds": executor.usual_seconds}
     merged = defaults | (stored if is_kept else {}) | values
-    return without_empty({key: merged.get(key) for key in keys})
+    return without_empty({key: merged.get(key) for key in keys if merged.get(key) is not False})
 
 
 def _set(run: Run, change: Change, environment: Environment, wanted: dict[str, Any]) -> bool:
