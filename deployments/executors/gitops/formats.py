@@ -1,9 +1,11 @@
 """Select a target's layout, and edit the two that have no Helm values: Kustomize and plain manifests."""
 
+import json
 import posixpath
 import re
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
+from functools import partial
 from typing import Any, Final
 
 from catalog.models import ArtifactVersion
@@ -93,8 +95,13 @@ class Kustomize(Layout):
         if changed := _select_images(self, versions):
             kustomization = pin_kustomization(kustomization, changed)
         if variables := build_variables(versions, self.config.target):
-            kustomization = patch_kustomization(kustomization, variables, self.objects)
+            bindings = self.config.target.get_model_bindings()
+            build = partial(self._build_with, path)
+            kustomization = patch_kustomization(kustomization, variables, bindings, build)
         return self.rewrite({path: [kustomization]})
+
+    def _build_with(self, path: str, kustomization: dict[str, Any]) -> list[Manifest]:
+        return self.render({**self.tree.files, path: json.dumps(kustomization).encode()})
 
 
 class PlainManifests(Layout):

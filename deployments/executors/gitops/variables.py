@@ -1,6 +1,6 @@
 """Write the variables that are bound to models into plain manifests or a kustomization."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -56,29 +56,60 @@ def set_variables(documents: list[Any], variables: Sequence[BoundVariable]) -> l
 
 
 def patch_kustomization(
-    kustomization: dict[str, Any], variables: Sequence[BoundVariable], objects: Sequence[Manifest]
+    kustomization: dict[str, Any],
+    variables: Sequence[BoundVariable],
+    bindings: Sequence[ModelBinding],
+    build: Callable[[dict[str, Any]], Sequence[Manifest]],
 ) -> dict[str, Any]:
-    """Return a copy with one inline patch for each variable, so that a shared base is never edited."""
+    """Return a copy with one inline patch for each variable, so that a shared base is never edited.
+
+    A JSON patch names positions, which an earlier patch can have changed. So the patches of all
+    ``bindings`` are written again, for the objects that ``build`` returns without them.
+    """
+    objects = build(kustomization)
+    if all(_read_value(objects, binding) == value for binding, value in variables):
+        return kustomization
     patches = list(get_list(kustomization, "patches"))
-    for binding, value in variables:
-        container = require_container(objects, binding)
-        if {"name": binding.env_var, "value": value} in get_list(container.spec, "env"):
-            continue
+    values = {}
+    for binding in bindings:
+        others = [row for row in patches if not _is_patch_for(row, binding)]
+        if others != patches and (value := _read_value(objects, binding)) is not None:
+            values[binding.place], patches = BoundVariable(binding, value), others
+    values |= {variable.binding.place: variable for variable in variables}
+    unpatched = build(
+        kustomization | {"patches": patches, "patchesJson6902": []}
+    )  # those run later
+    for binding, value in values.values():
+        container = require_container(unpatched, binding)
         # A kustomization's patches run before its own prefix and suffix are added.
         name = binding.workload.removeprefix(get_text(kustomization, "namePrefix"))
         name = name.removesuffix(get_text(kustomization, "nameSuffix"))
-        heading = f"# Set by Gatehouse: {binding.place}\n"
         body = "\n".join(format_block(_build_patch(binding, value, container)))
-        entry = {"target": {"kind": binding.workload_kind, "name": name}, "patch": heading + body}
-        patches = [row for row in patches if not get_text(row, "patch").startswith(heading)]
-        patches.append(entry)
-    return kustomization | ({"patches": patches} if patches else {})
+        target = {"kind": binding.workload_kind, "name": name}
+        patches.append({"target": target, "patch": _get_heading(binding) + body})
+        set_variable(container.spec, binding.env_var, value)
+    return kustomization | {"patches": patches}
+
+
+def _get_heading(binding: ModelBinding) -> str:
+    return f"# Set by Gatehouse: {binding.place}\n"
+
+
+def _is_patch_for(entry: Any, binding: ModelBinding) -> bool:
+    return get_text(entry, "patch").startswith(_get_heading(binding))
+
+
+def _read_value(objects: Sequence[Manifest], binding: ModelBinding) -> str | None:
+    container = _find_container(objects, binding)
+    entries = get_list(container.spec, "env") if container else []
+    values = {get_text(entry, "name"): get_text(entry, "value") for entry in entries}
+    return values.get(binding.env_var)
 
 
 def _build_patch(binding: ModelBinding, value: str, container: _Container) -> Any:
     kind = WorkloadKind(binding.workload_kind)
     variable = {"name": binding.env_var, "value": value}
-    if kind is WorkloadKind.ROLLOUT or (container.part == "initContainers" and container.position):
+    if kind is WorkloadKind.ROLLOUT or container.position:
         return _build_json_patch(binding, variable, container)
     patch = {
         "apiVersion": API_RESOURCES[kind].api_version,
@@ -94,15 +125,25 @@ def _build_patch(binding: ModelBinding, value: str, container: _Container) -> An
 def _build_json_patch(
     binding: ModelBinding, variable: dict[str, str], container: _Container
 ) -> list[dict[str, Any]]:
-    """A merge patch would replace a custom resource's containers, and run an init container first."""
+    """A merge patch would replace a custom resource's containers, and move a later container first.
+
+    The tests fail the build if the base changes so that the patch would overwrite something else.
+    """
+    template = "/".join(API_RESOURCES[WorkloadKind(binding.workload_kind)].template)
+    path = f"/{template}/spec/{container.part}/{container.position}"
+    is_container = {"op": "test", "path": f"{path}/name", "value": binding.container}
+    if container.spec.get("env") is None:
+        return [
+            is_container,
+            {"op": "test", "path": f"{path}/env", "value": None},
+            {"op": "add", "path": f"{path}/env", "value": [variable]},
+        ]
     names = [get_text(entry, "name") for entry in get_list(container.spec, "env")]
     if binding.env_var not in names:
-        raise PermanentError(f"Add the variable {binding.place} to its manifest first.")
-    template = "/".join(API_RESOURCES[WorkloadKind(binding.workload_kind)].template)
-    path = (
-        f"/{template}/spec/{container.part}/{container.position}/env/{names.index(binding.env_var)}"
-    )
+        return [is_container, {"op": "add", "path": f"{path}/env/-", "value": variable}]
+    entry = f"{path}/env/{names.index(binding.env_var)}"
     return [
-        {"op": "test", "path": f"{path}/name", "value": binding.env_var},
-        {"op": "replace", "path": path, "value": variable},
+        is_container,
+        {"op": "test", "path": f"{entry}/name", "value": binding.env_var},
+        {"op": "replace", "path": entry, "value": variable},
     ]
