@@ -58,18 +58,16 @@ def update_cluster(
     changed = apply_changes(cluster, values)
     if not changed:
         return cluster
-    _check_unshared(set(before["shared_namespaces"]) - set(cluster.shared_namespaces), targets)
+    hosted = [target for target in targets if target.cluster_id == cluster.pk]
+    _check_unshared(set(before["shared_namespaces"]) - set(cluster.shared_namespaces), hosted)
     is_repointed = not _CONNECTION_FIELDS.isdisjoint(changed)
     if is_repointed:
         for target in targets:
             require_no_deployment_in_progress(target.environment)
         carry_over_bindings(old_secret, cluster, targets, by=by)
     newly_shared = set(cluster.shared_namespaces) - set(before["shared_namespaces"])
-    protected = [
-        target.environment
-        for target in targets
-        if target.environment.protected and (is_repointed or target.namespace in newly_shared)
-    ]
+    affected = targets if is_repointed else [row for row in hosted if row.namespace in newly_shared]
+    protected = [target.environment for target in affected if target.environment.protected]
     destinations = DestinationCheck(*(target.environment.project_id for target in targets))
     cluster.save()
     destinations.review(
@@ -82,7 +80,7 @@ def update_cluster(
     )
     record(DeploymentEvent.CLUSTER_CHANGED, subject=cluster, by=by, what=_summarize(changed))
     for target in targets if is_repointed else ():
-        _repoint_target(target, by)
+        _repoint_target(target, cluster, by)
     return cluster
 
 
@@ -112,7 +110,7 @@ def _check_unshared(namespaces: set[str], targets: Sequence[Target]) -> None:
             raise Conflict(message, fields={"shared_namespaces": [message]})
 
 
-def _repoint_target(target: Target, by: User) -> None:
+def _repoint_target(target: Target, cluster: Cluster, by: User) -> None:
     """A new revision changes the approval statement and restarts the watch."""
     target.revision += 1
     target.save(update_fields=["revision"])
@@ -120,7 +118,7 @@ def _repoint_target(target: Target, by: User) -> None:
         DeploymentEvent.TARGET_SET,
         subject=target,
         by=by,
-        what=f"the connection to the cluster {target.cluster} changed",
+        what=f"the connection to the cluster {cluster} changed",
         revision=target.revision,
     )
     end_observation(

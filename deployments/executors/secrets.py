@@ -28,7 +28,7 @@ def get_credentials_secret_ref(cluster: Cluster, project_id: int | None) -> Secr
 
 
 def bind_target_secrets(target: Target, *, by: User) -> None:
-    """Check that the target's project may use the secrets of the target, its cluster and its checks.
+    """Check that the target's project may use the secrets of the target, its clusters and its checks.
 
     Raises:
         InvalidInput: it may not.
@@ -39,9 +39,10 @@ def bind_target_secrets(target: Target, *, by: User) -> None:
     bind_secret(get_aws_secret_ref(target), field="aws_secret", by=by)
     if trigger := get_trigger(target):
         bind_secret(trigger.secret, field="trigger", by=by)
-    if target.cluster is not None:
-        ref = get_credentials_secret_ref(target.cluster, target.environment.project_id)
-        bind_secret(ref, field="cluster", by=by)
+    for field in ("cluster", "reconciler_cluster"):
+        if cluster := getattr(target, field):
+            ref = get_credentials_secret_ref(cluster, target.environment.project_id)
+            bind_secret(ref, field=field, by=by)
     for check in target.options.get("checks", []):
         bind_secret(get_check_secret_ref(check, target.environment), field="checks", by=by)
 

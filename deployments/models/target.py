@@ -54,6 +54,10 @@ class Cluster(models.Model):
     def __str__(self) -> str:
         return self.name
 
+    def get_targets(self) -> "models.QuerySet[Target]":
+        """Return the targets that have their workloads or their reconciler here."""
+        return Target.objects.filter(models.Q(cluster=self) | models.Q(reconciler_cluster=self))
+
     @property
     def audit_stream(self) -> str:
         return f"cluster/{self.pk}"
@@ -77,6 +81,10 @@ class Target(models.Model):
     cluster = models.ForeignKey(
         Cluster, models.PROTECT, null=True, blank=True, related_name="targets"
     )
+    reconciler_cluster = models.ForeignKey(
+        Cluster, models.PROTECT, null=True, blank=True, related_name="+"
+    )
+    """Where a GitOps target's reconciler is, if not in ``cluster``."""
     namespace = models.CharField(max_length=63, blank=True, validators=[DNS_LABEL])
     webhook_url = URLField(max_length=500, blank=True)
     webhook_secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
@@ -111,6 +119,10 @@ class Target(models.Model):
 
     def __str__(self) -> str:
         return f"{self.environment} by {self.executor}"
+
+    def get_clusters(self) -> set[Cluster]:
+        """Return the clusters whose credentials the target uses."""
+        return {cluster for cluster in (self.cluster, self.reconciler_cluster) if cluster}
 
     def get_model_bindings(self) -> list[ModelBinding]:
         return [ModelBinding(**fields) for fields in self.model_bindings]

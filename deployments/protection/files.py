@@ -85,7 +85,8 @@ def _find_target(environment: Environment) -> Target | None:
 
 def _get_reconciler(target: Target) -> tuple[object, ...]:
     config = Config.of(target)
-    return config.url, config.branch, target.cluster_id, config.reconciler, config.reconciler_name
+    cluster_id = target.reconciler_cluster_id or target.cluster_id
+    return config.url, config.branch, cluster_id, config.reconciler, config.reconciler_name
 
 
 def _get_inputs(target: Target) -> tuple[object, ...]:

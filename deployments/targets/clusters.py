@@ -17,7 +17,7 @@ from deployments.models import Cluster, Target
 def require_cluster_administrator(user: User, verb: str) -> None:
     if not is_administrator(user):
         raise NotPermitted(
-            f"Only administrators can {verb} a cluster, because clusters are shared by all projects."
+            f"Only administrators can {verb} a cluster, because projects can share clusters."
         )
 
 
@@ -32,9 +32,9 @@ def lock_cluster(cluster: Cluster) -> tuple[Cluster, list[Target]]:
     locked = Cluster.objects.select_for_update().filter(pk=cluster.pk).first()
     if locked is None:
         raise NotFound(f"There is no cluster {cluster}.")
-    environments = Environment.objects.filter(target__cluster=locked).order_by("pk")
+    environments = Environment.objects.filter(target__in=locked.get_targets()).order_by("pk")
     list(environments.select_for_update(of=("self",), no_key=True))
-    targets = locked.targets.select_related("environment__project").order_by("environment")
+    targets = locked.get_targets().select_related("environment__project").order_by("environment")
     return locked, list(targets)
 
 

@@ -121,10 +121,10 @@ def _export_clusters(states: Collection[ProjectState], user: User) -> list[dict[
         *(["credentials", "shared_namespaces"] if is_administrator(user) else []),
     ]
     clusters = {
-        target.cluster.name: without_empty(redact(describe(target.cluster, names)))
+        cluster.name: without_empty(redact(describe(cluster, names)))
         for state in states
         for target in state.targets.values()
-        if target.cluster
+        for cluster in target.get_clusters()
     }
     return [clusters[name] for name in sorted(clusters)]
 

@@ -79,9 +79,9 @@ def load_projects(projects: Iterable[Project]) -> dict[str, ProjectState]:
         environment.project = states[environment.project_id].project
         states[environment.project_id].environments.append(environment)
     targets = Target.objects.filter(environment__project__in=states)
-    for target in targets.select_related("environment", "cluster").prefetch_related(
-        "bindings__artifact"
-    ):
+    for target in targets.select_related(
+        "environment", "cluster", "reconciler_cluster"
+    ).prefetch_related("bindings__artifact"):
         states[target.environment.project_id].targets[target.environment_id] = target
     active = PolicyActivation.objects.filter(environment__project__in=states, ended_at=None)
     for row in active.select_related("environment", "policy_version__policy"):

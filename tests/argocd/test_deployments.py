@@ -194,3 +194,24 @@ def test_statuses_without_a_complete_sync_are_simulated_correctly(app):
     before = app.read()
     commit({"plain/old.yaml": f"{CONFIG_MAP}data: [\n"})
     app.check_simulation(before, "unreadable")
+
+
+@pytest.mark.parametrize("has_effect", [True, False])
+def test_override_file_blocks_a_request_if_argo_cd_applies_it(app, has_effect):
+    name = app.name if has_effect else "another-application"
+    override = json.dumps({"kustomize": {"images": [f"{IMAGE}:0.8"]}})
+    app.forge.repository.commit({f"staging/.argocd-source-{name}.yaml": override})
+    app.create({"path": "staging"}, KUSTOMIZE)
+    assert (app.read_workload() == f"{IMAGE}:0.8") == has_effect
+    assert (app.scenario.submit().state == "blocked") == has_effect
+
+
+def test_value_that_is_overridden_after_the_commit_is_not_reported_as_deployed(app):
+    app.create(CHART, HELM)
+    request = app.scenario.request(values={"replicas": 3})
+    assert turn(request).state == "running"
+    override = "helm: {parameters: [{name: replicas, value: '1'}]}\n"
+    app.forge.repository.commit({"chart/.argocd-source.yaml": override})
+    app.wait_for_phase("Succeeded")
+    assert app.read_workload("replicas") == "1"
+    assert ".argocd-source.yaml overrides spec.replicas" in finish(request).reason

@@ -18,6 +18,7 @@ from tests.deployments.executors.gitops.charts import APPLICATION_FILE, RELEASE,
 from tests.deployments.executors.gitops.scenario import (
     DRILL,
     HELM,
+    KUSTOMIZE,
     drill,
     pass_deadline,
     turn,
@@ -265,3 +266,37 @@ def test_edited_object_is_applied(
     report(live, "1.0.0")
     apply(DEPLOYMENT.replace(f"{IMAGE}:0.9", f"{IMAGE}:1.0@{version.digest}"))
     assert finish(request).state == "succeeded"
+
+
+PINNED = {"name": IMAGE, "newTag": "0.9"}
+OLD_TAG = {"image": {"tag": "0.9"}}
+
+
+@pytest.mark.parametrize(
+    ("reconciler", "fields", "spec"),
+    [
+        ("flux", {}, {"images": [PINNED]}),
+        ("flux", KUSTOMIZE, {"path": "./staging", "images": [PINNED]}),
+        ("flux", KUSTOMIZE, {"path": "./cluster"}),
+        ("flux_helm", HELM, {"values": OLD_TAG}),
+        ("flux_helm", HELM, {"postRenderers": [{"kustomize": {"images": [PINNED]}}]}),
+        ("argocd", HELM, {"path": "chart", "helm": {"valuesObject": OLD_TAG}}),
+    ],
+)
+def test_override_in_the_reconciler_blocks_a_request(
+    cached_scenario, configure, apply, forge, resource, fields, spec
+):
+    parent = {"resources": ["../staging"], "images": [PINNED]}
+    forge.repository.commit({"cluster/kustomization.yaml": json.dumps(parent)})
+    resource["spec"].get("source", resource["spec"]).update(spec)
+    apply(json.dumps(resource))
+    configure(**fields)
+    assert "overrides spec.template" in " ".join(cached_scenario.submit().blocking)
+
+
+@pytest.mark.parametrize("reconciler", ["flux"])
+def test_patch_that_the_digest_replaces_blocks_nothing(cached_scenario, configure, apply, resource):
+    resource["spec"] |= {"path": "staging", "patches": [{"patch": DEPLOYMENT}]}
+    apply(json.dumps(resource))
+    configure(**KUSTOMIZE)
+    assert cached_scenario.request().dry_run["diff"]["warnings"] == []

@@ -48,7 +48,7 @@ class ArgoApplication(Declaration):
         return charts[0] if charts else get_mapping(self.manifest, "spec", "source")
 
     @property
-    def _helm(self) -> dict[str, Any]:
+    def helm(self) -> dict[str, Any]:
         return get_mapping(self.source, "helm")
 
     @property
@@ -56,16 +56,20 @@ class ArgoApplication(Declaration):
         return any(map(_is_chart, self._sources))
 
     def _read_inline(self) -> Values:
-        if self._helm.get("valuesObject") is not None:
-            return get_mapping(self._helm, "valuesObject")
-        return parse_values(f"helm.values of {self}", get_text(self._helm, "values").encode())
+        if self.helm.get("valuesObject") is not None:
+            return get_mapping(self.helm, "valuesObject")
+        return parse_values(f"helm.values of {self}", get_text(self.helm, "values").encode())
 
     def read_values(self) -> Values:
-        return _apply(get_list(self._helm, "parameters"), self._read_inline())
+        return _apply(get_list(self.helm, "parameters"), self._read_inline())
+
+    def apply_values(self, values: Values) -> Values:
+        """Return the values of its files with its own on top."""
+        return _apply(get_list(self.helm, "parameters"), merge_values(values, self._read_inline()))
 
     def with_values(self, values: Values) -> Manifest:
         """Change a value in its parameter if it has one, because that takes precedence."""
-        helm, old = dict(self._helm), self._read_inline()
+        helm, old = dict(self.helm), self._read_inline()
         parameters = list(_update(get_list(helm, "parameters"), values))
         inline = yaml_editor.undo(old, _apply(parameters, old), values)
         if _dump(_apply(parameters, inline)) != _dump(values):
@@ -78,12 +82,12 @@ class ArgoApplication(Declaration):
                     helm["values"] = yaml_editor.rewrite(text.encode(), [inline]).decode()
             else:
                 helm["valuesObject"] = inline
-        return self.manifest if _dump(helm) == _dump(self._helm) else self._with_helm(helm)
+        return self.manifest if _dump(helm) == _dump(self.helm) else self.with_helm(helm)
 
     def without_values(self) -> Manifest:
-        return self._with_helm({k: v for k, v in self._helm.items() if k not in _VALUE_FIELDS})
+        return self.with_helm({k: v for k, v in self.helm.items() if k not in _VALUE_FIELDS})
 
-    def _with_helm(self, helm: dict[str, Any]) -> Manifest:
+    def with_helm(self, helm: dict[str, Any]) -> Manifest:
         source = self.source
         if not get_list(self.manifest, "spec", "sources"):
             return with_field(self.manifest, ("spec", "source", "helm"), helm)
@@ -97,8 +101,8 @@ class ArgoApplication(Declaration):
             return with_field(self.manifest, ("spec", "sources"), own or sources)
         base = get_mapping(built.manifest, "spec", "source", "helm")
         names = {"parameters"} if "valuesObject" in base else {"parameters", "values"}
-        missing = {name: base[name] for name in sorted(names & base.keys() - self._helm.keys())}
-        return self._with_helm(self._helm | missing) if missing else self.manifest
+        missing = {name: base[name] for name in sorted(names & base.keys() - self.helm.keys())}
+        return self.with_helm(self.helm | missing) if missing else self.manifest
 
     def find_chart(self, layout: Layout, objects: Sequence[Manifest]) -> ChartSource:
         url = get_text(self.source, "repoURL").rstrip("/")
@@ -116,7 +120,7 @@ class ArgoApplication(Declaration):
     def read_installation(
         self, layout: Layout, objects: Sequence[Manifest], chart: dict[str, bytes]
     ) -> Installation:
-        helm = self._helm
+        helm = self.helm
         values: Values = {}
         omitted = [get_text(item, "path") for item in get_list(helm, "fileParameters")]
         for name in map(str, get_list(helm, "valueFiles")):
@@ -132,7 +136,7 @@ class ArgoApplication(Declaration):
             name=get_text(helm, "releaseName") or self.name,
             namespace=get_text(helm, "namespace")
             or get_text(self.manifest, "spec", "destination", "namespace"),
-            values=_apply(get_list(helm, "parameters"), merge_values(values, self._read_inline())),
+            values=self.apply_values(values),
             omitted=omitted,
             options=options | {"include_crds": not helm.get("skipCrds")},
         )

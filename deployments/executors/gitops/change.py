@@ -19,6 +19,7 @@ from deployments.executors.gitops.helm_values import HelmLayout
 from deployments.executors.gitops.images import get_images
 from deployments.executors.gitops.layout import Layout, naming_errors
 from deployments.executors.gitops.object_fields import get_text
+from deployments.executors.gitops.overrides.check import check_overrides, find_overrides
 from deployments.executors.gitops.rollback_values import find_value_edits, undo_values
 from deployments.executors.gitops.shared_files import require_reviewed_files
 from deployments.executors.gitops.sources import Sources
@@ -116,7 +117,26 @@ class Change:
             values=values,
             pin=dict if values is None else rendering.pin,
             overwritten_values=self._find_overwritten_values(rendering),
+            warnings=[*rendering.warnings, *self._check_overrides(base)],
         )
+
+    def _check_overrides(self, base: str) -> list[str]:
+        layout = self.open(base)
+        overrides = find_overrides(layout)
+        if not overrides.origins:
+            return []
+        files = layout.tree.files
+        edited = {**files, **self.edit(base)}
+        return check_overrides(layout, overrides, self._versions, before=files, after=edited)
+
+    def check_applied_overrides(self, base: str, applied: str) -> None:
+        """Raise ``PermanentError`` if the edit of ``base`` was overridden by the time it was applied."""
+        layout = self.open(self.clone.fetch_commit(applied))
+        overrides = find_overrides(layout)
+        if overrides.origins:
+            files = layout.tree.files
+            undone = {**files, **self.undo(base, applied)}
+            check_overrides(layout, overrides, self._versions, before=undone, after=files)
 
     def _find_overwritten_values(self, rendering: Rendering) -> list[str]:
         """Return the keys of the values in Git that the request changes, unless a request set them."""

@@ -18,8 +18,9 @@ from deployments.executors.fields import FlagField, SecretField, TargetField
 from deployments.executors.gitops.forges import FORGES, Forge
 from deployments.executors.gitops.reconcilers import RECONCILERS
 from deployments.executors.gitops.remote import Remote
+from deployments.executors.kubernetes.target_fields import ClusterField
 from deployments.executors.port import PermanentError
-from deployments.models import Target
+from deployments.models import Cluster, Target
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -143,7 +144,7 @@ FIELDS: Final = (
     _ChoiceField(
         name="reconciler",
         label="Reconciler",
-        help="the resource in the watched cluster that applies the branch.",
+        help="the resource that applies the branch.",
         choices={kind: reconciler.title for kind, reconciler in RECONCILERS.items()},
         unset="None",
     ),
@@ -153,6 +154,13 @@ FIELDS: Final = (
         help="its namespace and name, such as argocd/payments.",
         pattern=f"{_NAME}/{_NAME}",
         invalid="Enter a namespace and a name, such as argocd/payments.",
+    ),
+    ClusterField(
+        name="reconciler_cluster",
+        label="Reconciler cluster",
+        help="only if the reconciler is in another cluster than the workloads.",
+        unset="The watched cluster",
+        preselects_sole_cluster=False,
     ),
 )
 
@@ -198,6 +206,21 @@ class Config:
             reconciler=values["reconciler"],
             reconciler_name=values["reconciler_name"],
         )
+
+    @property
+    def reconciler_cluster(self) -> Cluster | None:
+        return self.target.reconciler_cluster or self.target.cluster
+
+    @property
+    def reconciler_namespace(self) -> str:
+        return self.reconciler_name.partition("/")[0]
+
+    @property
+    def application_names(self) -> list[str]:
+        """What Argo CD may call the reconciler: outside its own namespace, that is part of the name."""
+        if self.reconciler != "argocd":
+            return []
+        return [self.reconciler_name.partition("/")[2], self.reconciler_name.replace("/", "_")]
 
     def get_secret_refs(self) -> list[SecretRef]:
         """Return the token's uses: Git, then the provider's API, whose host may differ."""

@@ -17,16 +17,22 @@ from deployments.executors.gitops.config import FIELDS, Config
 from deployments.executors.gitops.formats import check_format, open_layout
 from deployments.executors.gitops.git import open_clone
 from deployments.executors.gitops.helm_values import HelmLayout
-from deployments.executors.gitops.identity import find_branch_neighbors, get_branch_destinations
+from deployments.executors.gitops.identity import (
+    find_branch_neighbors,
+    get_branch_destinations,
+    get_reconciler_destinations,
+)
 from deployments.executors.gitops.images import get_images
 from deployments.executors.gitops.merging import get_merger
 from deployments.executors.gitops.namespaces import check_new_namespaces
+from deployments.executors.gitops.overrides.probe import probe_overrides
 from deployments.executors.gitops.shared_files import BranchScan, record_usage
 from deployments.executors.gitops.sources import Sources, describe_reconciler
 from deployments.executors.gitops.sync import check_reconciler, describe_problem, read_sync_state
 from deployments.executors.gitops.validation import KIND, check_config
 from deployments.executors.indirect_fields import INDIRECT_FIELDS
 from deployments.executors.model_values import MODEL_VALUES_FIELD
+from deployments.executors.ownership import append_warnings
 from deployments.executors.port import (
     Document,
     Done,
@@ -72,8 +78,12 @@ class GitOpsExecutor(Executor):
             )
 
     def destinations(self, target: Target) -> list[Destination]:
-        """Return the files on the branch and the watched namespace."""
-        return [*get_branch_destinations(target), *get_namespace_destinations(target)]
+        """Return the files on the branch, the watched namespace and the reconciler's namespace."""
+        return [
+            *get_branch_destinations(target),
+            *get_namespace_destinations(target),
+            *get_reconciler_destinations(target),
+        ]
 
     def in_words(self, target: Target) -> str:
         return _describe(self.signed(target))
@@ -84,6 +94,8 @@ class GitOpsExecutor(Executor):
             field.name: field.of(target) for field in (*FIELDS, MODEL_VALUES_FIELD, *RENDER_FIELDS)
         }
         values["branch"] = Config.of(target).branch
+        if cluster := target.reconciler_cluster:
+            values |= {"reconciler_cluster": cluster.name, "reconciler_server": cluster.server}
         chosen = {name: value for name, value in values.items() if value}
         return chosen | watching.watch_statement(target)
 
@@ -130,6 +142,7 @@ class GitOpsExecutor(Executor):
                 layout = open_layout(clone.read_tree(commit), Sources(config))
                 manifests = layout.objects
                 check_format(layout)
+                warnings = probe_overrides(layout)
                 values = (
                     merge_values(layout.read_defaults(), layout.read_values())
                     if isinstance(layout, HelmLayout)
@@ -144,7 +157,9 @@ class GitOpsExecutor(Executor):
             raise PermanentError(problem)
         count = f"{len(manifests)} object{'' if len(manifests) == 1 else 's'}"
         return Tested(
-            f"Commit {commit[:12]} of branch {config.branch} renders {count}.",
+            append_warnings(
+                f"Commit {commit[:12]} of branch {config.branch} renders {count}.", warnings
+            ),
             manifests=manifests,
             values=values,
         )
@@ -252,9 +267,12 @@ def _describe(signed: Mapping[str, Any]) -> str:
     method = "a pull request for" if "pull_requests" in signed else "a commit to"
     if "merge_pull_requests" in signed:
         method = "a pull request that Gatehouse merges, for"
+    reconciler = ""
+    if "reconciler_cluster" in signed:
+        reconciler = f", applied from cluster {signed['reconciler_cluster']}"
     return (
         f"{method} {signed['manifest_path']} on branch {signed['branch']} of "
-        f"{signed['repository_url']}{watching.describe_watch(signed)}"
+        f"{signed['repository_url']}{reconciler}{watching.describe_watch(signed)}"
     )
 
 

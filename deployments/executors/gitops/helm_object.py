@@ -95,7 +95,8 @@ class HelmObject(HelmLayout):
             ),
         ]
 
-    def _build(self, files: Files) -> list[Manifest]:
+    def build(self, files: Files) -> list[Manifest]:
+        """Return the objects in the repository, without those of the chart."""
         if self.directory:
             return self.build_kustomization(files, self.directory)
         with naming_errors(self.config.path):
@@ -103,7 +104,7 @@ class HelmObject(HelmLayout):
 
     @cached_property
     def _built(self) -> list[Manifest]:
-        return self._build(self.tree.files)
+        return self.build(self.tree.files)
 
     @cached_property
     def declaration(self) -> Declaration:
@@ -197,7 +198,7 @@ class HelmObject(HelmLayout):
         return self.rewrite({place.path: documents})
 
     def read_defaults(self) -> Values:
-        built = self._build({**self.tree.files, **self.write_values({})})
+        built = self.build({**self.tree.files, **self.write_values({})})
         installation = self._read_installation(built)[1]
         return merge_values(read_default_values(self._archive), installation.values)
 
@@ -237,7 +238,10 @@ class HelmObject(HelmLayout):
         return declaration, declaration.read_installation(self, built, self._chart[1])
 
     def render(self, files: Files) -> list[Manifest]:
-        built = self._built if files is self.tree.files else self._build(files)
+        return self.render_built(self._built if files is self.tree.files else self.build(files))
+
+    def render_built(self, built: list[Manifest]) -> list[Manifest]:
+        """Return the repository's objects with those of the chart."""
         declaration, installation = self._read_installation(built)
         capabilities = self.sources.capabilities
         options: dict[str, Any] = {
@@ -256,7 +260,7 @@ class HelmObject(HelmLayout):
         for kustomization in installation.post_renderers:
             skipped = [] if installation.post_renders_hooks else list(filter(is_hook, objects))
             included = [item for item in objects if item not in skipped]
-            objects = [*_post_render(included, kustomization), *skipped]
+            objects = [*post_render(included, kustomization), *skipped]
         # The chart's objects show the effect of the values, unless the controller has other input.
         is_exact = not (installation.omitted or self.config.has_chart_path)
         shown = declaration.without_values() if is_exact else declaration.manifest
@@ -291,7 +295,7 @@ class HelmObject(HelmLayout):
         )
 
 
-def _post_render(objects: list[Manifest], options: dict[str, Any]) -> list[Manifest]:
+def post_render(objects: list[Manifest], options: dict[str, Any]) -> list[Manifest]:
     kustomization = {name: get_list(options, name) for name in ("patches", "images")}
     documents = ("\n".join(format_block(item)) for item in objects)
     files = {

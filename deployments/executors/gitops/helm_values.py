@@ -122,6 +122,10 @@ def pack_chart(files: Files) -> bytes:
 class ValuesFile(HelmLayout):
     """The values file of a chart that is in the repository."""
 
+    @property
+    def release_name(self) -> str:
+        return self.config.release_name or self.config.target.environment.project.slug
+
     def read_values(self) -> Values:
         values = self.load_mapping(self.config.path)
         if values.keys() >= {"apiVersion", "kind", "metadata"}:
@@ -142,7 +146,7 @@ class ValuesFile(HelmLayout):
         return render_chart(
             self._package(files),
             ValuesFile(Tree(files), self.sources).read_values(),
-            release_name=config.release_name or config.target.environment.project.slug,
+            release_name=self.release_name,
             namespace=config.target.namespace or "default",
             kube_version=capabilities.version,
             api_versions=capabilities.api_versions,

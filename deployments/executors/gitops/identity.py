@@ -7,7 +7,7 @@ from typing import Final
 
 from catalog.secrets.fingerprints import get_secret_fingerprints
 from catalog.secrets.reference import SecretRef
-from deployments.executors.destinations import Destination
+from deployments.executors.destinations import Destination, identify_cluster
 from deployments.executors.gitops.config import Config
 from deployments.executors.gitops.file_usage import WHOLE_BRANCH, get_usage, get_writes
 from deployments.executors.gitops.git import open_clone
@@ -93,6 +93,18 @@ def get_branch_destinations(target: Target) -> list[Destination]:
             pulls = "the branches of pull requests"
             destinations.append(Destination(f"pulls {name}", pulls, secret=secret, labels=labels))
     return destinations
+
+
+def get_reconciler_destinations(target: Target) -> list[Destination]:
+    """Return the reconciler's namespace in its own cluster. A target that writes there can redirect it."""
+    if target.reconciler_cluster is None:
+        return []
+    namespace = Config.of(target).reconciler_namespace
+    description = f"the namespace {namespace}, which has a reconciler"
+    return [
+        Destination(f"namespace {server} {namespace}", description, is_read_only=True)
+        for server in identify_cluster(target.reconciler_cluster)
+    ]
 
 
 def find_branch_neighbors(target: Target) -> list[Target]:

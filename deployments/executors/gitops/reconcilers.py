@@ -7,15 +7,17 @@ Sources: argo-cd ``controller/state.go``, ``controller/sync.go`` and ``autoSync`
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from deployments.executors.gitops.object_fields import get_field, get_list, get_mapping, get_text
 
 _COMMIT: Final = re.compile(r"(?<![0-9a-f])(?:[0-9a-f]{40}|(?<=\+)[0-9a-f]{12})(?![0-9a-f])")
 """In ``main@sha1:<commit>``, or abbreviated in a chart version such as ``1.0.0+<commit>``."""
 _REJECTED: Final = re.compile(r"dry-run failed.*(\bInvalid\b|field not declared in schema)")
+_LOCAL_SERVER: Final = "https://kubernetes.default.svc"
+_LOCAL_NAME: Final = "in-cluster"
 _HELM_FAILURES: Final = {
     "InstallFailed", "UpgradeFailed", "TestFailed", "RollbackSucceeded", "RollbackFailed",
     "UninstallSucceeded", "UninstallFailed",
@@ -30,6 +32,14 @@ class Revision:
     spec: dict[str, Any] | None = None
 
 
+class Resource(NamedTuple):
+    """An object that a reconciler manages."""
+
+    kind: str
+    namespace: str
+    name: str
+
+
 @dataclass(frozen=True)
 class SyncState:
     """A reconciler's state.
@@ -40,7 +50,9 @@ class SyncState:
         condition: the name of what is wrong. It may concern any revision.
         message: the reconciler's text for the condition.
         suspension: the field that stops it from applying commits.
-        namespace: where it deploys to.
+        namespace: where it deploys to, unless an object names its own.
+        is_local: whether it deploys to the cluster that it is in.
+        server: the address of the cluster that it deploys to, if it has one.
     """
 
     applied: Revision = Revision()
@@ -52,6 +64,9 @@ class SyncState:
     suspension: str = ""
     is_manual: bool = False
     namespace: str = ""
+    is_local: bool = False
+    server: str = ""
+    resources: Sequence[Resource] = ()
 
 
 @dataclass(frozen=True)
@@ -123,6 +138,8 @@ def _parse_application(live: dict[str, Any]) -> SyncState:
         "spec.syncPolicy.automated.enabled is false": get_field(automated, "enabled") is False,
         "argocd.argoproj.io/skip-reconcile is true": is_skipped.lower() == "true",
     }
+    destination = get_mapping(live, "spec", "destination")
+    server = get_text(destination, "server").rstrip("/")
     return SyncState(
         applied=_read_revision(last, last) if phase == "Succeeded" and not is_busy else Revision(),
         matched=_read_revision(sync, sync.get("comparedTo"))
@@ -136,7 +153,13 @@ def _parse_application(live: dict[str, Any]) -> SyncState:
         message=message,
         suspension=next((name for name, is_set in suspensions.items() if is_set), ""),
         is_manual=automated is None,
-        namespace=get_text(live, "spec", "destination", "namespace"),
+        namespace=get_text(destination, "namespace"),
+        is_local=server == _LOCAL_SERVER or get_text(destination, "name") == _LOCAL_NAME,
+        server=server,
+        resources=[
+            Resource(*(get_text(item, key) for key in Resource._fields))
+            for item in get_list(status, "resources")
+        ],
     )
 
 
@@ -162,7 +185,15 @@ def _build_flux_state(
         suspension="spec.suspend is true" if get_field(live, "spec", "suspend") else "",
         namespace=get_text(live, "spec", "targetNamespace")
         or get_text(live, "metadata", "namespace"),
+        is_local=not get_field(live, "spec", "kubeConfig"),
+        resources=list(map(_parse_entry, get_list(live, "status", "inventory", "entries"))),
     )
+
+
+def _parse_entry(entry: Any) -> Resource:
+    """An ID in Flux's inventory is ``<namespace>_<name>_<group>_<kind>``."""
+    namespace, _, rest = get_text(entry, "id").partition("_")
+    return Resource(rest.rpartition("_")[2], namespace, rest.rsplit("_", 2)[0])
 
 
 def _parse_kustomization(live: dict[str, Any]) -> SyncState:

@@ -15,7 +15,7 @@ from deployments.executors.gitops.object_paths import find_references
 from deployments.executors.gitops.reads import find_reads
 from deployments.executors.gitops.sources import ReconcilerMissing, Sources, read_reconciler
 from deployments.executors.port import PermanentError, TransientError
-from deployments.models import Target
+from deployments.models import Cluster, Target
 from deployments.rendering import RenderError
 
 
@@ -25,7 +25,7 @@ class BranchScan:
     def __init__(self, heartbeat: Callable[[], None], *, reads_clusters: bool = True) -> None:
         self._heartbeat, self._reads_clusters = heartbeat, reads_clusters
         self._trees: dict[tuple[str, str], tuple[str, Tree]] = {}
-        self._unavailable_clusters: set[int | None] = set()
+        self._unavailable_clusters: set[Cluster | None] = set()
 
     def add_commit(self, config: Config, clone: Clone, commit: str) -> None:
         self._trees[config.url, config.branch] = commit, clone.read_tree(commit)
@@ -64,14 +64,14 @@ class BranchScan:
         config = layout.config
         if not config.reconciler:
             return []
-        if self._reads_clusters and config.target.cluster_id not in self._unavailable_clusters:
+        if self._reads_clusters and config.reconciler_cluster not in self._unavailable_clusters:
             try:
                 references = find_references(read_reconciler(config), layout, is_reconciler=True)
                 return sorted({item.path for item in references if item.is_applied})
             except ReconcilerMissing:
                 return []
             except TransientError:
-                self._unavailable_clusters.add(config.target.cluster_id)
+                self._unavailable_clusters.add(config.reconciler_cluster)
         return usage.reconciler_paths
 
 

@@ -15,6 +15,7 @@ from deployments.executors.kubernetes.clusters import get_cluster_client
 from deployments.executors.live_workloads import translate_read_errors
 from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
+from deployments.models import Target
 
 
 class ReconcilerMissing(PermanentError):
@@ -33,12 +34,14 @@ def read_reconciler(config: Config, work: Work | None = None) -> dict[str, Any]:
         TransientError: the cluster did not respond.
     """
     reconciler, name = RECONCILERS[config.reconciler], describe_reconciler(config)
+    location = Target(environment=config.target.environment, cluster=config.reconciler_cluster)
     with translate_cluster_errors(work):
-        client = ObjectClient.from_cluster(get_cluster_client(config.target))
+        client = ObjectClient.from_cluster(get_cluster_client(location))
         live = client.get(reconciler.get_path(config.reconciler_name), about=name)
     if live is None:
         raise ReconcilerMissing(
-            f"{name} does not exist in cluster {config.target.cluster}. Check the target's reconciler."
+            f"{name} does not exist in cluster {config.reconciler_cluster}. Check the target's "
+            "reconciler and its cluster."
         )
     return live
 
@@ -63,9 +66,14 @@ class Sources:
             return Capabilities(cluster.check(target.namespace).version, {})
 
     @cached_property
+    def reconciler(self) -> dict[str, Any]:
+        """The reconciler in its cluster. Empty if the target names none."""
+        return read_reconciler(self.config) if self.config.reconciler else {}
+
+    @property
     def application(self) -> dict[str, Any]:
         """The Argo CD Application in the cluster. Empty for other reconcilers."""
-        return read_reconciler(self.config) if self.config.reconciler == "argocd" else {}
+        return self.reconciler if self.config.reconciler == "argocd" else {}
 
     def _fetch_chart(self, source: str, constraint: str) -> tuple[str, bytes]:
         with translate_registry_errors():

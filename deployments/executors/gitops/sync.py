@@ -6,6 +6,7 @@ from deployments.executors.gitops.change import Change, Side
 from deployments.executors.gitops.config import Config
 from deployments.executors.gitops.declaration import Declaration
 from deployments.executors.gitops.helm_object import HelmObject, find_declarations
+from deployments.executors.gitops.placement import check_placement, deploys_to_target
 from deployments.executors.gitops.reconcilers import RECONCILERS, Revision, SyncState
 from deployments.executors.gitops.sources import describe_reconciler, read_reconciler
 from deployments.executors.port import PermanentError
@@ -22,8 +23,10 @@ _KINDS: Final = {"argocd": "Application", "flux_helm": "HelmRelease"}
 
 
 def read_sync_state(config: Config, work: Work | None = None) -> SyncState:
-    """Raises like ``read_reconciler``."""
-    return RECONCILERS[config.reconciler].parse(read_reconciler(config, work))
+    """Raises like ``read_reconciler``, and like ``check_placement``."""
+    state = RECONCILERS[config.reconciler].parse(read_reconciler(config, work))
+    check_placement(config, state)
+    return state
 
 
 def describe_problem(config: Config, state: SyncState, *, is_own: bool = False) -> str:
@@ -36,7 +39,7 @@ def describe_problem(config: Config, state: SyncState, *, is_own: bool = False) 
         return f"{name} is suspended: {state.suspension}. Resume it."
     if not state.condition:
         return ""
-    if is_own or state.namespace == config.target.namespace:
+    if is_own or deploys_to_target(config, state):
         message = printable(state.message, _MAX_MESSAGE_LENGTH).rstrip(".")
         return f"{name} reports {printable(state.condition)}: {message}."
     return f"{name} reports {printable(state.condition)}. See its status for details."
@@ -63,9 +66,7 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
     revisions = _Revisions(work, step, change, commit)
     values = effective_values(change.request)
     if failed := revisions.find(state.failed):
-        is_own = state.namespace == config.target.namespace or not step.record.get(
-            "expected_values"
-        )
+        is_own = deploys_to_target(config, state) or not step.record.get("expected_values")
         error = redact_values(state.failure if is_own else state.condition, values)
         error = printable(error, _MAX_MESSAGE_LENGTH).rstrip(".")
         raise PermanentError(f"{name} could not apply commit {failed[:12]}: {error}.")
@@ -78,6 +79,9 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
                 f"{name} applied commit {applied[:12]}, whose manifests are not the approved ones. "
                 f"Review the commits after {commit[:12]}."
             )
+        if side == "after":
+            base = work.step(StepType.APPLY).record.get("base", commit)
+            change.check_applied_overrides(base, applied)
         work.warn(step, "")
         return f"{name} applied commit {applied[:12]}."
     problem = redact_values(describe_problem(config, state, is_own=revisions.is_own), values)

@@ -2,6 +2,7 @@
 
 from django.db import connection
 
+from catalog.db.locking import lock_row
 from catalog.protection.paths import intersect_paths
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.http.guard import OutboundRequestBlocked
@@ -9,6 +10,7 @@ from deployments.errors import InvalidTarget
 from deployments.executors.gitops.config import MERGE_FIELD, Config
 from deployments.executors.gitops.file_usage import get_writes
 from deployments.executors.gitops.remote import check_repository_url, get_repository_identity
+from deployments.executors.kubernetes.target_fields import require_namespace_access
 from deployments.models import Target
 
 KIND = "gitops"
@@ -36,12 +38,7 @@ def check_config(config: Config) -> None:
     project = config.target.environment.project
     if (config.secret or config.forge) and not is_own_secret(project, config.secret):
         raise InvalidTarget.for_field("git_secret", describe_own_secrets(project))
-    if bool(config.reconciler) != bool(config.reconciler_name):
-        raise InvalidTarget.for_field(
-            "reconciler_name", "Set both the reconciler and its name, or neither."
-        )
-    if config.reconciler and config.target.cluster is None:
-        raise InvalidTarget.for_field("cluster", "Select the cluster that has the reconciler.")
+    _check_reconciler(config)
     lock_repository(config)  # two targets must not claim one path at the same time
     for other in map(Config.of, _find_targets_sharing_branch(config.target)):
         if intersect_paths(get_writes(config), get_writes(other)):
@@ -50,6 +47,28 @@ def check_config(config: Config) -> None:
                 f"Another environment already deploys from {config.path} on this branch. Give each "
                 "environment a path of its own.",
             )
+
+
+def _check_reconciler(config: Config) -> None:
+    target = config.target
+    if bool(config.reconciler) != bool(config.reconciler_name):
+        raise InvalidTarget.for_field(
+            "reconciler_name", "Set both the reconciler and its name, or neither."
+        )
+    if config.reconciler and target.cluster is None:
+        raise InvalidTarget.for_field("cluster", "Select the cluster that has the workloads.")
+    if target.reconciler_cluster is None:
+        return
+    if not config.reconciler:
+        raise InvalidTarget.for_field(
+            "reconciler_cluster", "Select a reconciler, or clear this field."
+        )
+    for cluster in sorted(target.get_clusters(), key=lambda row: row.pk):
+        lock_row(
+            cluster
+        )  # in one order, because another target may use the two the other way around
+    cluster = lock_row(target.reconciler_cluster)
+    require_namespace_access(target, cluster, config.reconciler_namespace, "reconciler_name")
 
 
 def lock_repository(config: Config) -> None:

@@ -1,6 +1,7 @@
 """The fields of a Kubernetes target, and namespace ownership rules."""
 
 import re
+from dataclasses import dataclass
 from typing import Any, Final
 
 from django import forms
@@ -20,8 +21,13 @@ from deployments.executors.selectors import SELECTOR_FIELD, get_required_labels,
 from deployments.models import Cluster, Target
 
 
+@dataclass(frozen=True, kw_only=True)
 class ClusterField(TargetField):
     """A choice of registered cluster. API clients refer to it by name."""
+
+    longest: int = 63
+    unset: str = "none"
+    preselects_sole_cluster: bool = True
 
     @property
     def empty(self) -> None:
@@ -31,8 +37,8 @@ class ClusterField(TargetField):
         return forms.ModelChoiceField(
             Cluster.objects.all(),
             required=False,
-            initial=_get_sole_cluster,
-            empty_label="none",
+            initial=_get_sole_cluster if self.preselects_sole_cluster else None,
+            empty_label=self.unset,
             label=self.label,
             help_text=help_text,
         )
@@ -43,10 +49,10 @@ class ClusterField(TargetField):
         )
 
     def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
-        return serializers.CharField(source="cluster.name", default=None, allow_null=True)
+        return serializers.CharField(source=f"{self.name}.name", default=None, allow_null=True)
 
     def complaints(self, target: Target) -> FieldErrors:
-        return {self.name: [self.missing]} if self.missing and target.cluster is None else {}
+        return {self.name: [self.missing]} if self.missing and self.of(target) is None else {}
 
 
 def _get_sole_cluster() -> Cluster | None:
@@ -64,7 +70,9 @@ class _ClusterNameField(StrictCharField):
             return None
         cluster = Cluster.objects.filter(name=name).first()
         if cluster is None:
-            raise InvalidInput.for_field("cluster", f"Cluster {name!r:.80} does not exist.")
+            raise InvalidInput.for_field(
+                str(self.field_name), f"Cluster {name!r:.80} does not exist."
+            )
         return cluster
 
 
@@ -72,7 +80,6 @@ CLUSTER_FIELD: Final = ClusterField(
     name="cluster",
     label="Cluster",
     help="a cluster that an administrator has registered.",
-    longest=63,
     missing="Select a cluster.",
 )
 NAMESPACE_FIELD: Final = TargetField(
@@ -149,6 +156,30 @@ SIDECARS_FIELD: Final = TargetField(
 )
 
 
+def require_namespace_access(
+    target: Target, cluster: Cluster, namespace: str, field: str
+) -> list[Target]:
+    """Return the other projects' targets in a namespace of a locked cluster.
+
+    Raises:
+        InvalidTarget: the namespace is reserved, or another project uses it and it is not shared.
+    """
+    if namespace.startswith("kube-"):
+        raise InvalidTarget.for_field(
+            field,
+            "Namespaces that start with kube- are reserved for Kubernetes. Choose another namespace.",
+        )
+    users = Target.objects.filter(cluster=cluster, namespace=namespace)
+    others = list(users.exclude(environment__project_id=target.environment.project_id))
+    if others and namespace not in cluster.shared_namespaces:
+        raise InvalidTarget.for_field(
+            field,
+            f"Namespace {namespace} in {cluster} is used by another project. Choose another "
+            "namespace, or ask an administrator to share it.",
+        )
+    return others
+
+
 def validate_namespace(target: Target) -> None:
     """Keep projects from seeing or deploying over each other's workloads.
 
@@ -158,31 +189,19 @@ def validate_namespace(target: Target) -> None:
     Raises:
         InvalidTarget: the namespace is reserved, or another project uses the same part of it.
     """
-    if target.namespace.startswith("kube-"):
-        raise InvalidTarget.for_field(
-            NAMESPACE_FIELD.name,
-            "Namespaces that start with kube- are reserved for Kubernetes. Choose another namespace.",
-        )
     if target.cluster is None:
         return
     cluster = lock_row(target.cluster)
-    others = Target.objects.filter(cluster=cluster, namespace=target.namespace).exclude(
-        environment__project_id=target.environment.project_id
-    )
+    others = require_namespace_access(target, cluster, target.namespace, NAMESPACE_FIELD.name)
     if target.namespace not in cluster.shared_namespaces:
-        if others.exists():
-            raise InvalidTarget.for_field(
-                NAMESPACE_FIELD.name,
-                f"Namespace {target.namespace} in {cluster} is used by another project. Choose "
-                "another namespace, or ask an administrator to share it.",
-            )
-    elif not get_required_labels(target):
+        return
+    if not get_required_labels(target):
         raise InvalidTarget.for_field(
             SELECTOR_FIELD.name,
             f"Namespace {target.namespace} is shared between projects. Enter a label selector for "
             "this project's workloads, such as team=payments.",
         )
-    elif any(may_overlap(target, other) for other in others):
+    if any(may_overlap(target, other) for other in others):
         raise InvalidTarget.for_field(
             SELECTOR_FIELD.name,
             "The selector could match another project's workloads. All projects in namespace "

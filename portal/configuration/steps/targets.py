@@ -63,10 +63,9 @@ def _set(run: Run, change: Change, environment: Environment, wanted: dict[str, A
             f"No stored value matches {REDACTED}. Enter the full URL in the environment's settings.",
         )
         return False
-    if "cluster" in wanted:
-        path = (*change.path, "cluster")
-        fields["cluster"] = run.find(Cluster.objects.all(), "name", wanted["cluster"], path)
-        if fields["cluster"] is None:
+    for key in sorted(wanted.keys() & {"cluster", "reconciler_cluster"}):
+        fields[key] = run.find(Cluster.objects.all(), "name", wanted[key], (*change.path, key))
+        if fields[key] is None:
             return False
     return bool(
         run.perform(change, partial(set_target, environment, TargetSpec(**fields), by=run.user))

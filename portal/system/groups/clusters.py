@@ -15,13 +15,19 @@ from deployments.observation.display import (
 from portal.system.component import Component, ComponentGroup, ComponentStatus
 
 
-def _check_clusters() -> Iterator[Component]:
+def _group_targets_by_cluster() -> defaultdict[int, list[Target]]:
     targets = Target.objects.filter(
         cluster__isnull=False, environment__retired_at=None
     ).select_related("environment__project", "last_test")
     by_cluster = defaultdict(list)
     for target in targets:
-        by_cluster[target.cluster_id].append(target)
+        for cluster_id in filter(None, {target.cluster_id, target.reconciler_cluster_id}):
+            by_cluster[cluster_id].append(target)
+    return by_cluster
+
+
+def _check_clusters() -> Iterator[Component]:
+    by_cluster = _group_targets_by_cluster()
     observations = get_live_states(
         cluster_target.environment_id
         for cluster_targets in by_cluster.values()
@@ -36,7 +42,7 @@ def _check_clusters() -> Iterator[Component]:
                 ConnectionTestResult.NO_ANSWER,
             }:
                 failures.append((target, test.sentence))
-            elif observations[target.environment_id].has_failed:
+            elif target.cluster_id == cluster.pk and observations[target.environment_id].has_failed:
                 failures.append((target, observations[target.environment_id].why_not))
         if not failures:
             count = len(by_cluster[cluster.pk])

@@ -5,7 +5,7 @@ import yaml
 
 from catalog.actions.add_identity import add_identity
 from deployments.live_state.rollback import roll_back
-from deployments.rendering import render_kustomization
+from deployments.rendering import RenderError, render_kustomization
 from releases.policy_presets import get_policy_presets
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables
@@ -13,7 +13,7 @@ from tests.deployments.executors.gitops.scenario import HELM, KUSTOMIZE, PLAIN, 
 from tests.deployments.executors.gitops.test_side_effects import VALUES, needs_helm
 from tests.deployments.rendering.shop import ONE_APPROVAL
 from tests.deployments.targets.watched import read
-from tests.support.git_repository import DEPLOYMENT, FILES, KUSTOMIZATION
+from tests.support.git_repository import DEPLOYMENT, FILES, IMAGE, KUSTOMIZATION
 
 pytestmark = needs_helm
 ENV = "          env:\n          - {name: WORKERS, value: '2'}\n          - {name: MODEL_URI, value: %s}\n"
@@ -226,3 +226,64 @@ def test_values_that_load_another_model_ask_the_model_reviewer(service, forge, r
         == ["engineering"]
     )
     assert get_rules(image, values={"canary": "models:/churn/2"}) == ["model-review", "engineering"]
+
+
+PROXY_FIRST = DEPLOYMENT.replace(
+    "        - name: app\n",
+    f"        - {{name: proxy, image: '{IMAGE}:0.9'}}\n        - name: app\n",
+)
+PATCH_OF_0_6_0 = """\
+patches:
+  - target: {kind: Deployment, name: api}
+    patch: |
+      # Set by Gatehouse: api/app/MODEL_URI
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: {name: api}
+      spec:
+        template:
+          spec:
+            containers:
+              - name: app
+                env: [{name: MODEL_URI, value: "models:/churn/1", valueFrom: null}]
+"""
+
+
+@pytest.mark.parametrize("patch", ["", PATCH_OF_0_6_0], ids=["new", "upgraded"])
+@pytest.mark.parametrize(
+    "env",
+    ["", "          env: [{name: WORKERS, value: '2'}]\n", ENV % "'models:/churn/1'"],
+    ids=["no variables", "other variables", "declared"],
+)
+def test_later_container_keeps_its_position(service, forge, env, patch):
+    files = {
+        "base/api.yaml": PROXY_FIRST + env,
+        "staging/kustomization.yaml": KUSTOMIZATION + patch,
+    }
+    forge.repository.commit(files)
+    use_repository(service.scenario, forge.url, **KUSTOMIZE)
+    service.bind()
+    for number in (2, 3):
+        service.deploy(service.scenario.version(), service.model(number))
+        proxy, app = build_overlay(forge.repository)["spec"]["template"]["spec"]["containers"]
+        assert (proxy["name"], "env" in proxy) == ("proxy", False)
+        assert app["env"][-1] == {"name": "MODEL_URI", "value": f"models:/churn/{number}"}
+        assert len(app["env"]) == (2 if env else 1)
+
+
+def test_patch_does_not_replace_variables_that_the_base_gets_later(service, forge):
+    forge.repository.commit({"base/api.yaml": PROXY_FIRST})
+    use_repository(service.scenario, forge.url, **KUSTOMIZE)
+    service.bind()
+    service.deploy(service.scenario.version(), service.model(2))
+    forge.repository.commit({"base/api.yaml": PROXY_FIRST + ENV % "unset"})
+    with pytest.raises(RenderError, match="test"):
+        build_overlay(forge.repository)
+
+
+def test_overridden_model_blocks(service, forge, repository):
+    override = "helm: {parameters: [{name: modelUri, value: 'models:/churn/1'}]}\n"
+    repository.commit({"chart/.argocd-source.yaml": override})
+    use_repository(service.scenario, forge.url, **BOUND)
+    request = service.scenario.submit(service.scenario.version(), service.model(2))
+    assert "overrides spec.template.spec.containers.app.env.MODEL_URI" in request.blocking[0]

@@ -376,6 +376,11 @@ def list_as_loaded_by_alias(case):
 
 
 @move
+def merge_own_pull_requests(case):
+    _edit_target(case, pull_requests="github", merge_pull_requests=True)
+
+
+@move
 def bind_helm_value(case):
     _edit_target(case, model_values={case.version.artifact.name: "modelUri"})
 

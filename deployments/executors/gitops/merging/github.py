@@ -121,7 +121,7 @@ class GitHubMerger(Merger):
     def _read_required_checks(self, rules: list[Any]) -> set[str]:
         branch = self.forge.call("GET", f"/branches/{quote(self.branch)}")
         protection = get_mapping(branch, "protection", "required_status_checks")
-        names = set()
+        names: set[str] = set()
         if protection.get("enforcement_level") != "off":
             names.update(map(str, get_list(protection, "contexts")))
         for parameters in _get_parameters(rules, "required_status_checks"):
