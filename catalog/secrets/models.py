@@ -76,7 +76,10 @@ class SecretBinding(models.Model):
         """Who may use the secret, as part of a sentence."""
         if self.project:
             return f"project {self.project.slug}"
-        return "all projects" if self.all_projects else "organization-wide subscriptions"
+        if self.all_projects:
+            return "all projects"
+        is_cluster = self.source == SecretSource.KUBERNETES
+        return "no project" if is_cluster else "organization-wide subscriptions"
 
     @property
     def destination(self) -> str:

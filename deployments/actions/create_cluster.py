@@ -7,13 +7,12 @@ from django.db import transaction
 
 from audit.recording.record import record
 from catalog.db.validation import check_fields, reject_duplicates
-from catalog.models import User
-from catalog.secrets.binding import bind_secret
-from catalog.secrets.reference import find_secret_owner
+from catalog.errors import InvalidInput
+from catalog.models import Project, User
 from common.governance import Safeguard, governed
 from deployments.audit_events import DeploymentEvent
-from deployments.executors.secrets import get_credentials_secret_ref
 from deployments.models import Cluster
+from deployments.targets.cluster_access import bind_credentials
 from deployments.targets.clusters import check_server, require_cluster_administrator
 
 
@@ -25,6 +24,7 @@ def create_cluster(
     server: str = "",
     credentials: str = "",
     shared_namespaces: Sequence[str] = (),
+    projects: Sequence[Project] | None = None,
     by: User,
 ) -> Cluster:
     """Add a cluster.
@@ -33,9 +33,10 @@ def create_cluster(
         server: the API server URL. If empty, the URL from the credentials is used.
         credentials: the name of a file mounted in KUBERNETES_CREDENTIALS_DIR.
         shared_namespaces: the namespaces that several projects may use.
+        projects: those that may use the credentials file. None allows all projects.
 
     Raises:
-        NotPermitted: the user is not an administrator. Clusters are shared by all projects.
+        NotPermitted: the user is not an administrator.
         InvalidInput: a field is invalid.
         AlreadyExists: the name is taken.
     """
@@ -51,11 +52,10 @@ def create_cluster(
     with reject_duplicates("name", f"A cluster named {name!r} already exists."):
         cluster.save(force_insert=True)
     if credentials:
-        owner = find_secret_owner(credentials)
-        bind_secret(
-            get_credentials_secret_ref(cluster, owner.pk if owner else None),
-            field="credentials",
-            by=by,
+        bind_credentials(cluster, projects, by=by)
+    elif projects:
+        raise InvalidInput.for_field(
+            "credentials", "Only a cluster with a credentials file can be restricted to projects."
         )
     shared: dict[str, Any] = (
         {"shared_namespaces": cluster.shared_namespaces} if shared_namespaces else {}

@@ -10,11 +10,15 @@ from rest_framework.response import Response
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.errors import InvalidInput
+from catalog.models import Project
 from catalog.models import TokenScope as Scope
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.remove_cluster import remove_cluster
 from deployments.actions.update_cluster import update_cluster
 from deployments.models import Cluster
+from deployments.targets.cluster_access import warn_about_access
+from deployments.targets.clusters import require_cluster_administrator
 
 
 class ClusterSerializer(serializers.Serializer[Any]):
@@ -41,10 +45,30 @@ class ClusterChangesSerializer(StrictSerializer):
     )
 
 
-class NewClusterSerializer(ClusterChangesSerializer):
-    """A new cluster. `credentials` is the name of the mounted file."""
+class NamedClusterSerializer(ClusterChangesSerializer):
+    """A cluster's name and settings."""
 
     name = StrictCharField(max_length=63)
+
+
+class NewClusterSerializer(NamedClusterSerializer):
+    """A new cluster. `credentials` is the name of the mounted file."""
+
+    projects = serializers.ListField(
+        child=StrictCharField(max_length=63),
+        required=False,
+        max_length=1000,
+        help_text="The slugs of the projects that may use the credentials. If omitted, all may.",
+    )
+
+
+class CreatedClusterSerializer(ClusterSerializer):
+    """A new cluster, with a warning if all projects may use it."""
+
+    warnings = serializers.SerializerMethodField()
+
+    def get_warnings(self, cluster: Cluster) -> list[str]:
+        return warn_about_access(cluster)
 
 
 class ClusterFilter(filters.FilterSet):
@@ -64,7 +88,7 @@ class ClustersView(BaseApiView):
         "clusters", "List clusters", name="clusters_list", response=ClusterSerializer(many=True)
     )
     def get(self, request: Request) -> Response:
-        """Clusters are shared by all projects."""
+        """Lists every cluster, including those that are restricted to some projects."""
         return self.list_response(Cluster.objects.all(), ClusterSerializer)
 
     @api_operation(
@@ -72,14 +96,18 @@ class ClustersView(BaseApiView):
         "Add a cluster",
         name="clusters_create",
         body=NewClusterSerializer,
-        response=ClusterSerializer,
+        response=CreatedClusterSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires administrator access."""
-        cluster = create_cluster(**self.validate_body(NewClusterSerializer), by=self.caller)
-        return Response(ClusterSerializer(cluster).data, status=201)
+        fields = self.validate_body(NewClusterSerializer)
+        if "projects" in fields:
+            require_cluster_administrator(self.caller, "add")  # before any project is looked up
+            fields["projects"] = list(map(_get_project, fields["projects"]))
+        cluster = create_cluster(**fields, by=self.caller)
+        return Response(CreatedClusterSerializer(cluster).data, status=201)
 
 
 class ClusterView(BaseApiView):
@@ -117,3 +145,10 @@ class ClusterView(BaseApiView):
 
 def _get_cluster(name: str) -> Cluster:
     return get_or_not_found(Cluster.objects.filter(name=name), f"no cluster {name}")
+
+
+def _get_project(slug: str) -> Project:
+    project = Project.objects.filter(slug=slug).first()
+    if project is None:
+        raise InvalidInput.for_field("projects", f"Project {slug!r} does not exist.")
+    return project

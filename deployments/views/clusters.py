@@ -1,14 +1,15 @@
 """Pages on which administrators add, edit and remove clusters."""
 
+from collections import Counter
 from functools import cached_property
 from typing import Any
 
 from django import forms
-from django.db.models import Count
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
 
+from catalog.models import Project
 from catalog.secrets.fields import SecretNameField
 from catalog.views.page import FormPage
 from common.forms.lists import ListField
@@ -17,7 +18,8 @@ from deployments.actions.create_cluster import create_cluster
 from deployments.actions.remove_cluster import remove_cluster
 from deployments.actions.update_cluster import update_cluster
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
-from deployments.models import Cluster
+from deployments.models import Cluster, Target
+from deployments.targets.cluster_access import find_allowed_projects, warn_about_access
 from deployments.targets.clusters import require_cluster_administrator
 
 
@@ -48,7 +50,22 @@ class NewClusterForm(ClusterForm):
     """A new cluster. Its name cannot be changed later."""
 
     name = forms.CharField(max_length=63, widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS))
-    field_order = ["name"]
+    projects = forms.ModelMultipleChoiceField(
+        Project.objects.order_by("name"),
+        required=False,
+        widget=forms.CheckboxSelectMultiple,
+        help_text="The projects that may use the credentials file. An administrator adds another by "
+        "selecting the cluster in its deployment target.",
+    )
+    all_projects = forms.BooleanField(
+        label="Allow all projects", required=False, help_text="Includes future projects."
+    )
+    field_order = ["name", "credentials", "server", "projects", "all_projects"]
+
+    def clean(self) -> dict[str, Any]:
+        data = self.cleaned_data
+        data["projects"] = None if data.pop("all_projects") else list(data.get("projects", ()))
+        return data
 
 
 class ClustersPage(FormPage):
@@ -59,13 +76,14 @@ class ClustersPage(FormPage):
 
     def get_context(self) -> dict[str, Any]:
         require_cluster_administrator(self.caller, "manage")
-        return {
-            "clusters": Cluster.objects.annotate(environments=Count("targets")).order_by("name"),
-        }
+        pairs = Target.objects.values_list("cluster", "reconciler_cluster")
+        counts = Counter(pk for pair in pairs for pk in set(pair))
+        return {"clusters": [(cluster, counts[cluster.pk]) for cluster in Cluster.objects.all()]}
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         cluster = create_cluster(**fields, by=self.caller)
-        return f"Added the cluster {cluster}. Select it in an environment's deployment target."
+        message = f"Added the cluster {cluster}. Select it in an environment's deployment target."
+        return " ".join([message, *warn_about_access(cluster)])
 
     def get_success_url(self) -> str:
         return reverse("deployments:clusters")
@@ -94,9 +112,10 @@ class ClusterPage(FormPage):
         return reject_if_outdated(ClusterForm(data, initial=initial))
 
     def get_context(self) -> dict[str, Any]:
-        targets = self.cluster.targets.select_related("environment__project", "last_test")
+        targets = self.cluster.get_targets().select_related("environment__project", "last_test")
         return {
             "cluster": self.cluster,
+            "allowed_projects": find_allowed_projects(self.cluster),
             "targets": targets.order_by("environment__project__slug", "environment__name"),
             "form": self._build_form(),
             "crumbs": [

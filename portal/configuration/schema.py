@@ -15,7 +15,7 @@ from catalog.api.strict import StrictCharField, StrictChoiceField, StrictInteger
 from catalog.api.teams import NewTeamSerializer
 from catalog.models import ArtifactKind
 from deployments.admission.states import Mode
-from deployments.api.clusters import NewClusterSerializer
+from deployments.api.clusters import NamedClusterSerializer
 from deployments.api.environments import EnvironmentChangesSerializer
 from deployments.api.targets import MAX_INT32, NewBindingSerializer, WantedTargetSerializer
 from deployments.trains.models import MAX_BAKE_SECONDS, MAX_NAME_LENGTH
@@ -131,7 +131,7 @@ def _get_root_section() -> Section:
             "teams": Section(
                 team, ("slug",), {"groups": Section(group, ("provider", "group"))}, is_partial=True
             ),
-            "clusters": Section(dict(NewClusterSerializer().fields), ("name",)),
+            "clusters": Section(dict(NamedClusterSerializer().fields), ("name",)),
             "policies": Section(
                 dict(NewPolicySerializer().fields), ("name",), {"versions": version}
             ),
@@ -194,6 +194,7 @@ def _build_environment_section() -> Section:
     target = {
         **WantedTargetSerializer().fields,
         "cluster": StrictCharField(max_length=63, required=False),
+        "reconciler_cluster": StrictCharField(max_length=63, required=False),
     }
     policy: dict[str, Field] = {
         "name": StrictCharField(max_length=63),

@@ -13,6 +13,7 @@ from catalog.models import Role, Team, User
 from catalog.permissions import is_administrator
 from deployments.actions.create_cluster import create_cluster
 from deployments.models import Cluster
+from deployments.targets.cluster_access import warn_about_access
 from integrations.directory.actions.mappings import map_group_to_team
 from integrations.sso.models import IdentityProvider
 from portal.configuration.credentials import REDACTED, is_redacted
@@ -137,4 +138,7 @@ def apply_cluster(run: Run, entry: Entry) -> None:
     else:
         after = entry.pick("server", "credentials", "shared_namespaces")
         change = Change("create", "cluster", name, entry.path, after=after)
-        run.perform(change, partial(create_cluster, **entry.values, by=run.user))
+        cluster = run.perform(change, partial(create_cluster, **entry.values, by=run.user))
+        if cluster and cluster.credentials:
+            for warning in warn_about_access(cluster):
+                run.warn(entry.path, warning)

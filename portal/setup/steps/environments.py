@@ -17,6 +17,7 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.registry import get_executor
 from deployments.models import Cluster, ConnectionTestResult
+from deployments.targets.cluster_access import list_usable_clusters
 from deployments.targets.helm_releases import get_helm_releases
 from deployments.views.clusters import NewClusterForm
 from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_VALIDATOR
@@ -79,10 +80,12 @@ class EnvironmentsForm(forms.Form):
         if state.environments:
             initial["names"] = ", ".join(environment.name for environment in state.environments)
         super().__init__(data, initial=initial)
-        clusters = {
-            str(cluster.pk): f"Kubernetes cluster {cluster.name}"
-            for cluster in Cluster.objects.all()
-        }
+        usable = (
+            Cluster.objects.all()
+            if is_administrator(state.caller)
+            else list_usable_clusters(state.project)
+        )
+        clusters = {str(cluster.pk): f"Kubernetes cluster {cluster.name}" for cluster in usable}
         connections = self._add_connection_fields(state)
         manual_choice = (MANUAL_EXECUTOR, "Manual deployment")
         pipeline_choice = (PIPELINE_EXECUTOR, "Your pipeline (easiest)")
@@ -215,7 +218,7 @@ class EnvironmentsStep(SetupStep):
         if fields["reached"] == NEW_CLUSTER:
             values = {name: fields[name] for name in _CLUSTER_FIELDS}
             cluster = Cluster.objects.filter(**values).first() or create_cluster(
-                **values, by=state.caller
+                **values, projects=[state.project] if values["credentials"] else [], by=state.caller
             )
             fields["reached"] = cluster.pk
         modes = []
