@@ -62,8 +62,8 @@ class NewClusterSerializer(NamedClusterSerializer):
     )
 
 
-class CreatedClusterSerializer(ClusterSerializer):
-    """A new cluster, with a warning if all projects may use it."""
+class ClusterDetailSerializer(ClusterSerializer):
+    """A cluster, with a warning if all projects may use it."""
 
     warnings = serializers.SerializerMethodField()
 
@@ -96,7 +96,7 @@ class ClustersView(BaseApiView):
         "Add a cluster",
         name="clusters_create",
         body=NewClusterSerializer,
-        response=CreatedClusterSerializer,
+        response=ClusterDetailSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
@@ -107,7 +107,7 @@ class ClustersView(BaseApiView):
             require_cluster_administrator(self.caller, "add")  # before any project is looked up
             fields["projects"] = list(map(_get_project, fields["projects"]))
         cluster = create_cluster(**fields, by=self.caller)
-        return Response(CreatedClusterSerializer(cluster).data, status=201)
+        return Response(ClusterDetailSerializer(cluster).data, status=201)
 
 
 class ClusterView(BaseApiView):
@@ -115,24 +115,28 @@ class ClusterView(BaseApiView):
 
     required_scope = Scope.ADMIN
 
-    @api_operation("clusters", "Get a cluster", name="clusters_read", response=ClusterSerializer)
+    @api_operation(
+        "clusters", "Get a cluster", name="clusters_read", response=ClusterDetailSerializer
+    )
     def get(self, request: Request, name: str) -> Response:
         """Returns the cluster with the given name."""
-        return Response(ClusterSerializer(_get_cluster(name)).data)
+        return Response(ClusterDetailSerializer(_get_cluster(name)).data)
 
     @api_operation(
         "clusters",
         "Change a cluster",
         name="clusters_update",
         body=ClusterChangesSerializer,
-        response=ClusterSerializer,
+        response=ClusterDetailSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, name: str) -> Response:
         """Requires administrator access. A new `server` or `credentials` invalidates open approvals."""
         cluster = _get_cluster(name)
         fields = self.validate_body(ClusterChangesSerializer)
-        return Response(ClusterSerializer(update_cluster(cluster, **fields, by=self.caller)).data)
+        return Response(
+            ClusterDetailSerializer(update_cluster(cluster, **fields, by=self.caller)).data
+        )
 
     @api_operation(
         "clusters", "Remove a cluster", name="clusters_remove", status=204, scope=Scope.ADMIN
