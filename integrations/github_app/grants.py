@@ -16,7 +16,12 @@ GRANT_LABELS: Final = {
 }
 GRANT_PERMISSIONS: Final = {
     AppGrant.TRIGGERS: {"actions": "write"},
-    AppGrant.GITOPS: {"contents": "write", "pull_requests": "write", "statuses": "write"},
+    AppGrant.GITOPS: {
+        "checks": "read",
+        "contents": "write",
+        "pull_requests": "write",
+        "statuses": "write",
+    },
 }
 """What the App needs in GitHub for each grant."""
 _MAX_TOKEN_AGE: Final = timedelta(minutes=2)

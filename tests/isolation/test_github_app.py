@@ -4,8 +4,10 @@ import pytest
 
 from catalog.errors import InvalidInput
 from common.github_access import GITHUB_APP, AppAccessDenied, AppGrant
+from deployments.actions.set_target import TargetSpec, set_target
 from models_registry.actions.set_trigger import TriggerSpec, create_trigger
 from tests import factories
+from tests.deployments.executors.gitops.scenario import PLAIN
 from tests.integrations.github_app.conftest import github
 from tests.integrations.github_app.helpers import (
     CREATE_TOKEN,
@@ -40,7 +42,19 @@ def save_retraining_trigger(project, github, repository):
     create_trigger(project, None, spec, by=factories.admin())
 
 
-@pytest.mark.parametrize("save", [save_deployment_trigger, save_retraining_trigger])
+def save_gitops_target(project, github, repository):
+    spec = TargetSpec(
+        executor="gitops",
+        repository_url=f"{github.url}/{repository}.git",
+        pull_requests="github",
+        **PLAIN,
+    )
+    set_target(project.environments.get(name="staging"), spec, by=factories.admin())
+
+
+@pytest.mark.parametrize(
+    "save", [save_deployment_trigger, save_retraining_trigger, save_gitops_target]
+)
 def test_setting_needs_the_projects_own_grant(projects, github, save):
     payments, lending = projects
     messages = set()

@@ -49,7 +49,7 @@ def open_change(
             with work.leased():  # unlike keep(), this never interrupts a push for a freeze
                 pass
 
-    with open_clone(config.get_remote(), renew_lease) as clone:
+    with open_clone(config.get_remote(may_push=work is not None), renew_lease) as clone:
         yield Change(change_request, config, clone)
 
 

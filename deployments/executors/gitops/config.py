@@ -15,6 +15,7 @@ from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
 from common.http.webhook_signing import SecretUnreadable
 from deployments.executors.fields import FlagField, SecretField, TargetField
+from deployments.executors.gitops import app_tokens
 from deployments.executors.gitops.forges import FORGES, Forge
 from deployments.executors.gitops.reconcilers import RECONCILERS
 from deployments.executors.gitops.remote import Remote
@@ -88,7 +89,11 @@ FIELDS: Final = (
         pattern=r"(?!.*\.lock(/|\Z))\w[\w-]*([./][\w-]+)*",
         invalid="Enter a branch name, such as main or env/production.",
     ),
-    SecretField(name="git_secret", label="Git token", help="an access token that can push."),
+    SecretField(
+        name="git_secret",
+        label="Git token",
+        help="an access token that can push. Leave empty to use the GitHub App.",
+    ),
     _ChoiceField(
         name="manifest_format",
         label="Manifest format",
@@ -228,12 +233,27 @@ class Config:
         project_id = self.target.environment.project_id
         return [SecretRef(SecretSource.WEBHOOKS, self.secret, project_id, url) for url in urls]
 
-    def get_remote(self) -> Remote:
-        return Remote(self.url, _read_token(self.get_secret_refs()[0]))
+    def uses_app(self) -> bool:
+        """Without a token or the grant, Git connects anonymously. Pull requests cannot."""
+        if self.secret or self.forge not in {"", "github"}:
+            return False
+        project_id = self.target.environment.project_id
+        return bool(self.forge) or not app_tokens.find_grant_error(project_id, self.url)
+
+    def get_remote(self, *, may_push: bool = False) -> Remote:
+        permissions = app_tokens.PUSH if may_push else app_tokens.FETCH
+        return Remote(self.url, self._get_token(self.get_secret_refs()[0], permissions))
 
     def get_forge(self) -> Forge:
-        token = _read_token(self.get_secret_refs()[-1])
+        permissions = app_tokens.MERGE if self.merges else app_tokens.PULL_REQUESTS
+        token = self._get_token(self.get_secret_refs()[-1], permissions)
         return FORGES[self.forge](self.url, token.rpartition(":")[2], self.gitlab_url)
+
+    def _get_token(self, ref: SecretRef, app_permissions: Mapping[str, str]) -> str:
+        if not self.uses_app():
+            return _read_token(ref)
+        project_id = self.target.environment.project_id
+        return app_tokens.fetch_app_token(project_id, self.url, app_permissions)
 
 
 def _read_token(ref: SecretRef) -> str:

@@ -47,7 +47,8 @@ _ENVIRONMENT: Final = {
 }
 _PERMANENT_ERRORS: Final = {
     r"could not read Username|Authentication failed|error: 40[13]": (
-        "denied access. Check that the target's token is valid and can read and write the repository."
+        "denied access. Check that the target's token is valid and can read and write the repository. "
+        "Without a token, the project needs the GitHub App's grant there."
     ),
     r"error: 30\d": "redirects to another URL. Enter the current clone URL, including .git.",
     r"repository '.*' not found|not appear to be a git|is this a git repository": (

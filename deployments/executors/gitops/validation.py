@@ -7,6 +7,7 @@ from catalog.protection.paths import intersect_paths
 from catalog.secrets.stored import describe_own_secrets, is_own_secret
 from common.http.guard import OutboundRequestBlocked
 from deployments.errors import InvalidTarget
+from deployments.executors.gitops.app_tokens import find_grant_error
 from deployments.executors.gitops.config import MERGE_FIELD, Config
 from deployments.executors.gitops.file_usage import get_writes
 from deployments.executors.gitops.remote import check_repository_url, get_repository_identity
@@ -35,9 +36,7 @@ def check_config(config: Config) -> None:
         raise InvalidTarget.for_field(
             MERGE_FIELD.name, "Select where to open pull requests, or turn off merging."
         )
-    project = config.target.environment.project
-    if (config.secret or config.forge) and not is_own_secret(project, config.secret):
-        raise InvalidTarget.for_field("git_secret", describe_own_secrets(project))
+    _check_credentials(config)
     _check_reconciler(config)
     lock_repository(config)  # two targets must not claim one path at the same time
     for other in map(Config.of, _find_targets_sharing_branch(config.target)):
@@ -47,6 +46,15 @@ def check_config(config: Config) -> None:
                 f"Another environment already deploys from {config.path} on this branch. Give each "
                 "environment a path of its own.",
             )
+
+
+def _check_credentials(config: Config) -> None:
+    project = config.target.environment.project
+    if config.uses_app():
+        if error := find_grant_error(project.pk, config.url):
+            raise InvalidTarget.for_field("git_secret", error)
+    elif (config.secret or config.forge) and not is_own_secret(project, config.secret):
+        raise InvalidTarget.for_field("git_secret", describe_own_secrets(project))
 
 
 def _check_reconciler(config: Config) -> None:

@@ -147,6 +147,7 @@ def test_retries_and_polls_are_committed(make_retraining):
 def test_rejection_fails_request_with_tool_message(kind, make_retraining, tokens):
     retraining = make_retraining(kind)
     messages = {
+        "azure": "rejected the token",
         "github": "Unexpected inputs provided",
         "gitlab": "Reference not found",
         "gitlab_inputs": "Unknown input arguments: data",
