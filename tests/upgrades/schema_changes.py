@@ -52,7 +52,12 @@ TABLES_WITH_DELETES = {
 }  # fmt: skip
 """The previous release deletes rows from these, without knowing of newer tables that refer to them."""
 
-REVIEWED = {"trigger_kind_is_known": "It only accepts one more kind."}
+REVIEWED = {
+    "trigger_kind_is_known": "It only accepts one more kind.",
+    "deployments_target_reconciler_cluster_i_8b6b7018_fk_deploymen": (
+        "Only this release sets the column, and a cluster that a target uses must not be deleted."
+    ),
+}
 """New rules on old tables, each with the reason why the previous release's writes satisfy it."""
 RESTORED_PERMISSIONS = {"add_quarantine", "handle_incidents"}
 """No released role has them. The rolling scenario checks that a sweep restores each one's grants."""

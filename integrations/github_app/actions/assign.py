@@ -207,6 +207,7 @@ def _describe_grants(grants: Iterable[str]) -> str:
     return ", ".join(GRANT_LABELS[AppGrant(grant)] for grant in grants) or "none"
 
 
+@governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
 def unassign_repository(pk: int, *, by: User) -> None:
     """End a project's access to a repository. Its waiting jobs get no decision.

@@ -15,6 +15,7 @@ from catalog.protection.review import require_second_approver, reviewed_action
 from catalog.secrets.encryption import decrypt_secret, encrypt_secret
 from catalog.secrets.stored import MAX_VALUE_LENGTH
 from common import github
+from common.governance import Safeguard, governed
 from common.http.guard import OutboundRequestBlocked, check_url
 from common.http.webhook_signing import SecretUnreadable
 from integrations.github_app.audit_events import GitHubAppEvent
@@ -25,6 +26,7 @@ _ORIGIN: Final = re.compile(r"https?://[^/?#@\s]+")
 NOT_REGISTERED: Final = "No GitHub App is registered. Register one under Settings > GitHub App."
 
 
+@governed(Safeguard.SECOND_PERSON)
 def register_app(
     *, app_id: int, url: str = "", private_key: str = "", webhook_secret: str = "", by: User
 ) -> GitHubApp:
@@ -82,6 +84,7 @@ def _save_app(app_id: int, url: str, encrypted: dict[str, str], *, by: User) -> 
     return app
 
 
+@governed(Safeguard.ONLY_TIGHTENS)
 @transaction.atomic(durable=True)
 def remove_app(*, by: User) -> None:
     """Delete the App's credentials.

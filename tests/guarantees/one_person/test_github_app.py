@@ -1,4 +1,4 @@
-"""Whoever writes to a repository can act as its CI, so one superuser cannot hand that out."""
+"""Write access to a repository allows acting as its CI, so one superuser cannot grant it alone."""
 
 import pytest
 
