@@ -143,6 +143,38 @@ def test_failed_hook_is_reverted(app, phase, outcome):
     deploy(app)
 
 
+def test_rollback_that_runs_is_not_reverted_for_a_failed_hook(app):
+    app.create({}, PLAIN | {"third_party_images": "registry.example.com/*"}, retry={"limit": 0})
+    good = deploy(app)
+    deploy(app)
+    hook = build_hook("PostSync", "registry.example.com/broken-crash:1", deadline="1")
+    app.forge.repository.commit({"plain/hook.yaml": hook})
+    rollback = roll_back(app.scenario.staging, reason="Errors.", by=factories.person("priya"))
+    deployment = finish(app.scenario.complete_dry_run(rollback.number))
+    assert deployment.state == "failed" and "its commit stays" in deployment.reason
+    assert good.digest in app.read_workload()
+    assert good.digest in app.forge.repository.read("plain/api.yaml")
+
+
+def test_sync_that_does_not_end_is_named(app):
+    app.create({}, PLAIN | {"third_party_images": "registry.example.com/*"})
+    hook = build_hook(image="registry.example.com/broken-crash:1")
+    app.forge.repository.commit({"plain/hook.yaml": hook})
+    request = app.scenario.request()
+    turn(request)
+    app.wait_for_operation(lambda operation: "hook" in operation.get("message", ""))
+    pass_deadline(request)
+    assert "The sync is running: waiting for completion of hook" in turn(request).reason
+    pass_deadline(request)
+    reason = finish(request).reason
+    assert "has the previous manifests again" in reason and "terminate it in Argo CD" in reason
+
+
+def test_application_that_is_pinned_to_a_commit_blocks_a_request(app):
+    app.create({"targetRevision": app.forge.repository.tip()}, PLAIN)
+    assert "targetRevision is a commit" in app.scenario.submit(app.scenario.version()).blocking[0]
+
+
 def test_verdict_shows_the_error_while_argo_cd_retries(app):
     before = create_chart_with_hook(
         app, "PreSync", retry={"limit": 5, "backoff": {"duration": "1h", "maxDuration": "1h"}}

@@ -42,6 +42,7 @@ class MergeRules:
     problem: str = ""
     methods: tuple[str, ...] = ("merge", "squash", "rebase")
     has_queue: bool = False
+    restricts_updates: bool = False
     may_merge: bool = True
     may_bypass: bool = False
     is_exempt: bool = False
@@ -58,6 +59,7 @@ class MergeRules:
         if not is_github:
             squash = "always" if self.methods == ("squash",) else "default_off"
             project = {"squash_option": squash, "merge_trains_enabled": self.has_queue}
+            project["only_allow_merge_if_pipeline_succeeds"] = bool(self.required_checks)
             return None if path else (200, project)
         responses = {
             "/api/graphql": lambda: self._query(fields["variables"]),
@@ -128,6 +130,8 @@ class MergeRules:
             {"type": "required_status_checks", "parameters": {"required_status_checks": checks}},
             {"type": "pull_request", "parameters": reviews},
         ]
+        if self.restricts_updates:
+            return [{"type": "update"}]
         return rules if self.is_ruleset else []
 
     def _query(self, variables):

@@ -169,7 +169,9 @@ def _dump(value: Any) -> str:
 
 
 def _parse(parameter: Any) -> Any:
-    is_string = get_text(parameter, "forceString") == "True"
+    """Argo CD ignores the case of keys, and Image Updater writes this one in lower case."""
+    force_string = get_text(parameter, "forceString") or get_text(parameter, "forcestring")
+    is_string = force_string == "True"
     return parse_value(get_text(parameter, "value"), is_string=is_string)
 
 

@@ -180,8 +180,8 @@ class Delivery(ABC):
             raise PermanentError(f"Pull request {pull} was closed without being merged.")
         if self._statuses.get(pull.head) != "success" and (blockers := self.get_blockers()):
             raise PermanentError(f"Pull request {pull} was merged without clearance. {blockers}")
+        self.work.warn(self.step, "")
         if self.change.config.merges:
-            self.work.warn(self.step, "")
             self.clone.delete_branch(self.head_branch)
         return pull.merged_as
 
@@ -198,12 +198,29 @@ class Delivery(ABC):
         for subject in pull.status_subjects:
             self._publish(subject, "success", f"{self.change.request.label} is approved.")
         if not self.change.config.merges:
+            self.work.warn(self.step, "")
             self._suspend(f"Waiting for pull request {pull} to be merged.")
         try:
             return self._merge(pull)
         except MergeBlocked as blocked:
+            if blocked.obstacle in {Obstacle.BEHIND, Obstacle.CONFLICT} and self._rebase(pull):
+                self._suspend(f"Pull request {pull} was updated to the latest commit of its base.")
             self.work.warn(self.step, blocked.describe(pull))
             self._suspend(blocked.describe(pull))
+
+    def _rebase(self, pull: PullRequest) -> bool:
+        """Make the commit again on the branch's tip, and return whether that changed the pull request."""
+        tip = self.clone.fetch(self.branch)
+        has_moved = self.clone.get_tip(self.head_branch) != pull.head
+        if has_moved or self._attempts.get(pull.head) == tip:
+            return False
+        if not (commit := self._commit(tip)):
+            return False
+        try:
+            self.clone.push(commit, self.head_branch, force=True)
+        except PushRejected:
+            return False
+        return True
 
     def _merge(self, pull: PullRequest) -> PullRequest:
         """Merge the head commit that was checked. Clearance is the last check before the request.
@@ -225,8 +242,9 @@ class Delivery(ABC):
     def _wait_for_clearance(self, pull: PullRequest) -> None:
         if blockers := self.get_blockers() or self.step.record.get("hold"):
             self._withdraw(pull, "pending", blockers)
-            self.work.warn(self.step, "")
-            self._suspend(f"Pull request {pull} must not be merged yet. {blockers}")
+            message = f"Pull request {pull} must not be merged yet. {blockers}"
+            self.work.warn(self.step, message)
+            self._suspend(message)
 
     def _suspend(self, message: str) -> NoReturn:
         waited = timezone.now() - (self.step.started_at or timezone.now())

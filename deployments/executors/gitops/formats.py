@@ -25,6 +25,7 @@ from deployments.executors.gitops.layout import (
 from deployments.executors.gitops.object_fields import get_field, get_list, get_mapping, get_text
 from deployments.executors.gitops.sources import Sources
 from deployments.executors.gitops.variables import (
+    has_json_patch,
     patch_kustomization,
     require_container,
     set_variables,
@@ -33,7 +34,7 @@ from deployments.executors.live_comparison import refers_to
 from deployments.executors.live_workloads import get_full_repository
 from deployments.executors.pinning import get_running_digests
 from deployments.executors.port import PermanentError
-from deployments.rendering import Manifest, parse_manifests
+from deployments.rendering import Manifest, RenderError, parse_manifests
 from deployments.rendering.chart_values import Values
 from deployments.rendering.diff import find_images
 
@@ -83,7 +84,19 @@ class Kustomize(Layout):
     """Sets ``images`` in the kustomization, and patches the bound variables."""
 
     def render(self, files: Files) -> list[Manifest]:
-        return self.build_kustomization(files, self.config.path)
+        try:
+            return self.build_kustomization(files, self.config.path)
+        except RenderError as error:
+            path, bindings = (
+                self.find_kustomization(self.config.path),
+                self.config.target.get_model_bindings(),
+            )
+            if not (path and bindings and has_json_patch(self.load_mapping(path), bindings)):
+                raise
+            raise RenderError(
+                f"{error.sentence} If a Rollout's containers or variables have changed, correct the "
+                f"positions in the patch “Set by Gatehouse” in {path}."
+            ) from error
 
     def edit(self, versions: Sequence[ArtifactVersion], values: Values | None) -> dict[str, bytes]:
         directory = self.config.path
@@ -94,8 +107,8 @@ class Kustomize(Layout):
             raise PermanentError(f"images in {path} must be a list of mappings.")
         if changed := _select_images(self, versions):
             kustomization = pin_kustomization(kustomization, changed)
-        if variables := build_variables(versions, self.config.target):
-            bindings = self.config.target.get_model_bindings()
+        if bindings := self.config.target.get_model_bindings():
+            variables = build_variables(versions, self.config.target)
             build = partial(self._build_with, path)
             kustomization = patch_kustomization(kustomization, variables, bindings, build)
         return self.rewrite({path: [kustomization]})

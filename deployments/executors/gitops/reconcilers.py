@@ -32,6 +32,13 @@ class Revision:
     spec: dict[str, Any] | None = None
 
 
+class Source(NamedTuple):
+    """A directory of a repository."""
+
+    url: str
+    path: str
+
+
 class Resource(NamedTuple):
     """An object that a reconciler manages."""
 
@@ -49,6 +56,8 @@ class SyncState:
         failure: why ``failed`` was not applied.
         condition: the name of what is wrong. It may concern any revision.
         message: the reconciler's text for the condition.
+        running: what it is applying now, and ``progress`` what that waits for.
+        pinned: the sources that name a commit instead of a branch.
         suspension: the field that stops it from applying commits.
         namespace: where it deploys to, unless an object names its own.
         is_local: whether it deploys to the cluster that it is in.
@@ -61,6 +70,9 @@ class SyncState:
     failure: str = ""
     condition: str = ""
     message: str = ""
+    running: Revision = Revision()
+    progress: str = ""
+    pinned: Sequence[Source] = ()
     suspension: str = ""
     is_manual: bool = False
     namespace: str = ""
@@ -103,6 +115,15 @@ def _describe_operation(operation: dict[str, Any]) -> str:
         and get_text(item, "message") not in message
     ]
     return ". ".join(text.rstrip(".") for text in (message, *causes) if text)
+
+
+def _list_pinned_sources(live: dict[str, Any]) -> list[Source]:
+    sources = get_list(live, "spec", "sources") or [get_mapping(live, "spec", "source")]
+    return [
+        Source(get_text(source, "repoURL"), get_text(source, "path"))
+        for source in sources
+        if _COMMIT.fullmatch(get_text(source, "targetRevision")) and get_text(source, "path")
+    ]
 
 
 def _parse_application(live: dict[str, Any]) -> SyncState:
@@ -151,6 +172,11 @@ def _parse_application(live: dict[str, Any]) -> SyncState:
         failure=_describe_operation(operation),
         condition=condition,
         message=message,
+        running=_read_revision(result or request, result or request)
+        if phase == "Running"
+        else Revision(),
+        progress=get_text(operation, "message") if phase == "Running" else "",
+        pinned=_list_pinned_sources(live),
         suspension=next((name for name, is_set in suspensions.items() if is_set), ""),
         is_manual=automated is None,
         namespace=get_text(destination, "namespace"),

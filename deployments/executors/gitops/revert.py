@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 
+from catalog.models import ArtifactVersion
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.cluster import WorkloadMissing
 from deployments.executors.gitops.change import Change, is_used
@@ -17,7 +18,9 @@ from deployments.executors.live_workloads import (
 )
 from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
-from deployments.models import DeploymentStep
+from deployments.models import DeploymentStep, StepState, StepType
+from releases.models import ChangeKind
+from releases.quarantine.lookup import find_release_quarantines, get_active_quarantines
 
 
 class _RevertDelivery(Delivery):
@@ -35,6 +38,11 @@ def revert(work: Work, step: DeploymentStep, change: Change) -> None:
     """
     branch = change.config.branch
     if "undo" not in step.record:
+        if _is_rollback_running(work, change):
+            raise PermanentError(
+                f"The rollback's images are running, so its commit stays on branch {branch}. A revert "
+                "would bring back the release that was rolled back."
+            )
         work.remember(step, undo=ApprovedDelivery(work, change).cancel())
         restart_timeout(work)
     if not step.record["undo"]:
@@ -52,13 +60,46 @@ def revert(work: Work, step: DeploymentStep, change: Change) -> None:
     _wait_for_recovery(work, step, change)
 
 
+def _is_rollback_running(work: Work, change: Change) -> bool:
+    """Return whether a rollback has replaced the images, and only its sync or verification failed."""
+    deployment, applied = work.deployment, work.step(StepType.APPLY)
+    if change.request.kind != ChangeKind.ROLLBACK or work.target.cluster is None:
+        return False
+    if applied.state != StepState.DONE or "base" not in applied.record:
+        return False
+    quarantines = find_release_quarantines(change.request.release, work.versions)
+    if deployment.stopped_at or deployment.by_freeze or get_active_quarantines(quarantines):
+        return False
+    before = change.open(change.clone.fetch_commit(applied.record["base"])).objects
+    restored = [image for image in change.images if not is_used(image, before)]
+    with translate_read_errors():
+        return bool(restored) and all(_is_rolled_out(work, image) for image in restored)
+
+
+def _is_rolled_out(work: Work, image: ArtifactVersion) -> bool:
+    cluster = get_cluster_client(work.target)
+    workloads = [
+        live.workload
+        for live in list_live_workloads(cluster, work.target)
+        if any(refers_to(reference, image) for reference in live.images.values())
+    ]
+    with suppress(WorkloadMissing):
+        return bool(workloads) and all(cluster.rollout(workload).done for workload in workloads)
+    return False
+
+
 def _wait_for_recovery(work: Work, step: DeploymentStep, change: Change) -> None:
     commit, branch = step.record["landed"], change.config.branch
     summary = f"Commit {commit[:12]} reverts this deployment"
     if change.config.target.cluster is None:
         raise PermanentError(f"{summary}, but no cluster is watched to verify the result.")
     if change.config.reconciler:
-        wait_for_sync(work, step, change, commit, "before")
+        try:
+            wait_for_sync(work, step, change, commit, "before")
+        except PermanentError as error:
+            raise PermanentError(
+                f"{summary}, so branch {branch} has the previous manifests again. {error.sentence}"
+            ) from error
     with translate_read_errors():
         problem = _find_unrestored_workload(work, step, change)
     if problem and work.is_past_deadline:

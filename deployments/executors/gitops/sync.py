@@ -1,10 +1,13 @@
 """Wait until Argo CD or Flux has applied a commit, and check what it applied."""
 
+import posixpath
+from dataclasses import replace
 from typing import Any, Final
 
+from catalog.protection.paths import is_within
 from deployments.executors.gitops.change import Change, Side
 from deployments.executors.gitops.config import Config
-from deployments.executors.gitops.declaration import Declaration
+from deployments.executors.gitops.declaration import Declaration, is_same_repository
 from deployments.executors.gitops.helm_object import HelmObject, find_declarations
 from deployments.executors.gitops.placement import check_placement, deploys_to_target
 from deployments.executors.gitops.reconcilers import RECONCILERS, Revision, SyncState
@@ -26,7 +29,18 @@ def read_sync_state(config: Config, work: Work | None = None) -> SyncState:
     """Raises like ``read_reconciler``, and like ``check_placement``."""
     state = RECONCILERS[config.reconciler].parse(read_reconciler(config, work))
     check_placement(config, state)
+    if _is_pinned(config, state) and not state.suspension:
+        return replace(state, suspension=f"targetRevision is a commit, not branch {config.branch}")
     return state
+
+
+def _is_pinned(config: Config, state: SyncState) -> bool:
+    """A tag or another branch may follow the target's branch, but a commit cannot."""
+    return any(
+        is_same_repository(source.url, config.url)
+        and is_within(config.path, posixpath.normpath(source.path))
+        for source in state.pinned
+    )
 
 
 def describe_problem(config: Config, state: SyncState, *, is_own: bool = False) -> str:
@@ -91,15 +105,31 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
         )
     elif state.is_manual and not problem:
         problem = "It does not sync automatically. Sync the application."
+    progress = (
+        "" if problem else redact_values(_describe_progress(config, state, revisions), values)
+    )
     if work.is_past_deadline:
-        advice = problem or f"Check that it follows branch {config.branch} and syncs automatically."
+        advice = problem or progress
+        advice = advice or f"Check that it follows branch {config.branch} and syncs automatically."
         raise PermanentError(
             f"{name} did not apply commit {commit[:12]} before the timeout. {advice}"
         )
     work.warn(step, problem)
     return work.suspend(
-        step, f"Waiting for {name} to apply commit {commit[:12]}. {problem}".strip()
+        step, f"Waiting for {name} to apply commit {commit[:12]}. {problem or progress}".strip()
     )
+
+
+def _describe_progress(config: Config, state: SyncState, revisions: "_Revisions") -> str:
+    """Argo CD starts no sync while one runs, and a sync can wait for a resource without end."""
+    if not state.running.commits and not state.progress:
+        return ""
+    is_current, detail = bool(revisions.find(state.running)), ""
+    if state.progress and (revisions.is_own or deploys_to_target(config, state)):
+        detail = f": {printable(state.progress, _MAX_MESSAGE_LENGTH).rstrip('.')}"
+    if is_current:
+        return f"The sync is running{detail}."
+    return f"An earlier sync is still running{detail}. If it does not end, terminate it in Argo CD."
 
 
 class _Revisions:

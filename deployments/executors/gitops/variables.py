@@ -19,6 +19,8 @@ class _Container(NamedTuple):
     part: str
     position: int
     spec: dict[str, Any]
+    earlier: list[Any]
+    """The containers before it."""
 
 
 def _find_container(documents: Iterable[Any], binding: ModelBinding) -> _Container | None:
@@ -31,9 +33,10 @@ def _find_container(documents: Iterable[Any], binding: ModelBinding) -> _Contain
         with suppress(AttributeError):  # not a valid workload
             pod = get_pod_template(WorkloadKind(binding.workload_kind), document).get("spec")
             for part in ("containers", "initContainers"):
-                for position, container in enumerate(get_list(pod, part)):
+                containers = get_list(pod, part)
+                for position, container in enumerate(containers):
                     if get_text(container, "name") == binding.container:
-                        return _Container(part, position, container)
+                        return _Container(part, position, container, containers[:position])
     return None
 
 
@@ -63,11 +66,12 @@ def patch_kustomization(
 ) -> dict[str, Any]:
     """Return a copy with one inline patch for each variable, so that a shared base is never edited.
 
-    A JSON patch names positions, which an earlier patch can have changed. So the patches of all
-    ``bindings`` are written again, for the objects that ``build`` returns without them.
+    A patch depends on the order of the containers, which an earlier patch can have changed. So the
+    patches of all ``bindings`` are written again, for the objects that ``build`` returns without them.
     """
     objects = build(kustomization)
-    if all(_read_value(objects, binding) == value for binding, value in variables):
+    has_values = all(_read_value(objects, binding) == value for binding, value in variables)
+    if has_values and not any(_names_removed_container(objects, binding) for binding in bindings):
         return kustomization
     patches = list(get_list(kustomization, "patches"))
     values = {}
@@ -91,8 +95,21 @@ def patch_kustomization(
     return kustomization | {"patches": patches}
 
 
+def _names_removed_container(objects: Sequence[Manifest], binding: ModelBinding) -> bool:
+    """If the base drops a container that a patch names, only that name remains."""
+    container = _find_container(objects, binding)
+    return container is not None and any(list(item) == ["name"] for item in container.earlier)
+
+
 def _get_heading(binding: ModelBinding) -> str:
     return f"# Set by Gatehouse: {binding.place}\n"
+
+
+def has_json_patch(kustomization: dict[str, Any], bindings: Sequence[ModelBinding]) -> bool:
+    """Return whether one of our patches names positions."""
+    rollouts = [row for row in bindings if row.workload_kind == WorkloadKind.ROLLOUT]
+    patches = get_list(kustomization, "patches")
+    return any(_is_patch_for(entry, binding) for entry in patches for binding in rollouts)
 
 
 def _is_patch_for(entry: Any, binding: ModelBinding) -> bool:
@@ -107,25 +124,29 @@ def _read_value(objects: Sequence[Manifest], binding: ModelBinding) -> str | Non
 
 
 def _build_patch(binding: ModelBinding, value: str, container: _Container) -> Any:
+    """Kustomize moves a merge patch's containers to the front, so the earlier ones are named too.
+
+    A JSON patch would fail the build after most edits of the base's containers or variables.
+    """
     kind = WorkloadKind(binding.workload_kind)
     variable = {"name": binding.env_var, "value": value}
-    if kind is WorkloadKind.ROLLOUT or container.position:
+    if kind is WorkloadKind.ROLLOUT:
         return _build_json_patch(binding, variable, container)
     patch = {
         "apiVersion": API_RESOURCES[kind].api_version,
         "kind": kind.value,
         "metadata": {"name": binding.workload},
     }
-    ensure_pod_template(kind, patch)["spec"] = {
-        container.part: [{"name": binding.container, "env": [{**variable, "valueFrom": None}]}]
-    }
+    earlier = [{"name": get_text(item, "name")} for item in container.earlier]
+    own = {"name": binding.container, "env": [{**variable, "valueFrom": None}]}
+    ensure_pod_template(kind, patch)["spec"] = {container.part: [*earlier, own]}
     return patch
 
 
 def _build_json_patch(
     binding: ModelBinding, variable: dict[str, str], container: _Container
 ) -> list[dict[str, Any]]:
-    """A merge patch would replace a custom resource's containers, and move a later container first.
+    """A merge patch would replace a custom resource's containers.
 
     The tests fail the build if the base changes so that the patch would overwrite something else.
     """

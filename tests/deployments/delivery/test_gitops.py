@@ -5,11 +5,11 @@ import yaml
 
 from catalog.actions.add_identity import add_identity
 from deployments.live_state.rollback import roll_back
-from deployments.rendering import RenderError, render_kustomization
+from deployments.rendering import render_kustomization
 from releases.policy_presets import get_policy_presets
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables
-from tests.deployments.executors.gitops.scenario import HELM, KUSTOMIZE, PLAIN, use_repository
+from tests.deployments.executors.gitops.scenario import HELM, KUSTOMIZE, PLAIN, turn, use_repository
 from tests.deployments.executors.gitops.test_side_effects import VALUES, needs_helm
 from tests.deployments.rendering.shop import ONE_APPROVAL
 from tests.deployments.targets.watched import read
@@ -267,18 +267,40 @@ def test_later_container_keeps_its_position(service, forge, env, patch):
         service.deploy(service.scenario.version(), service.model(number))
         proxy, app = build_overlay(forge.repository)["spec"]["template"]["spec"]["containers"]
         assert (proxy["name"], "env" in proxy) == ("proxy", False)
-        assert app["env"][-1] == {"name": "MODEL_URI", "value": f"models:/churn/{number}"}
+        assert {"name": "MODEL_URI", "value": f"models:/churn/{number}"} in app["env"]
         assert len(app["env"]) == (2 if env else 1)
 
 
-def test_patch_does_not_replace_variables_that_the_base_gets_later(service, forge):
-    forge.repository.commit({"base/api.yaml": PROXY_FIRST})
+@pytest.mark.parametrize(
+    ("base", "names"),
+    [
+        (PROXY_FIRST + ENV % "unset", ["proxy", "app"]),
+        (PROXY_FIRST, ["proxy", "app"]),
+        (
+            PROXY_FIRST.replace(
+                "        - {name", "        - {name: log, image: x}\n        - {name"
+            ),
+            ["log", "proxy", "app"],
+        ),
+        (DEPLOYMENT, ["app"]),
+    ],
+    ids=["new variables", "no variables", "new sidecar", "no sidecar"],
+)
+def test_rollback_works_after_an_edit_of_the_base(service, forge, base, names):
+    forge.repository.commit(
+        {"base/api.yaml": PROXY_FIRST + "          env: [{name: A, value: b}]\n"}
+    )
     use_repository(service.scenario, forge.url, **KUSTOMIZE)
     service.bind()
-    service.deploy(service.scenario.version(), service.model(2))
-    forge.repository.commit({"base/api.yaml": PROXY_FIRST + ENV % "unset"})
-    with pytest.raises(RenderError, match="test"):
-        build_overlay(forge.repository)
+    for number in (2, 3):
+        service.deploy(service.scenario.version(), service.model(number))
+    forge.repository.commit({"base/api.yaml": base})
+
+    rollback = roll_back(service.scenario.staging, reason="Errors.", by=factories.person("priya"))
+    assert turn(service.scenario.complete_dry_run(rollback.number)).state == "succeeded"
+    containers = build_overlay(forge.repository)["spec"]["template"]["spec"]["containers"]
+    assert [container["name"] for container in containers] == names
+    assert {"name": "MODEL_URI", "value": "models:/churn/2"} in containers[-1]["env"]
 
 
 def test_overridden_model_blocks(service, forge, repository):

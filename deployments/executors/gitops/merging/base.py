@@ -32,6 +32,10 @@ class Obstacle(Enum):
         "a person, because Gatehouse neither joins nor skips a merge queue",
         "Someone with write access must merge it.",
     )
+    RESTRICTED = (
+        "a person, because a ruleset restricts updates and Gatehouse uses no bypass",
+        "Someone who may bypass the ruleset must merge it.",
+    )
     RULE = (
         "a rule of the repository",
         "Someone with write access must open the pull request and meet the rule.",

@@ -94,6 +94,8 @@ class GitHubMerger(Merger):
         repository = self._query(_REPOSITORY_QUERY, branch=self.branch)
         if repository.get("mergeQueue") or _get_parameters(rules, "merge_queue"):
             raise MergeBlocked(Obstacle.QUEUE)
+        if _get_parameters(rules, "update"):  # "Restrict updates" allows only a bypass
+            raise MergeBlocked(Obstacle.RESTRICTED)
         methods = [method for method, setting in _METHODS.items() if repository.get(setting)]
         for parameters in _get_parameters(rules, "pull_request"):
             if allowed := get_list(parameters, "allowed_merge_methods"):

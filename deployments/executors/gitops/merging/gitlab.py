@@ -1,10 +1,14 @@
 """Merge on GitLab, whose API applies the merge checks to administrators too.
 
-Sources: ``doc/api/merge_requests.md`` (Merge status), ``doc/api/projects.md`` and
-``lib/api/merge_requests.rb``.
+Sources: ``doc/api/merge_requests.md`` (Merge status), ``doc/api/projects.md``,
+``doc/ci/ci_cd_for_external_repos/external_commit_statuses.md`` and ``lib/api/merge_requests.rb``.
 """
 
+from datetime import timedelta
 from typing import Any, Final
+
+from django.utils import timezone
+from django.utils.dateparse import parse_datetime
 
 from deployments.executors.gitops.forges import ForgeRejected, PullRequest
 from deployments.executors.gitops.merging.base import (
@@ -31,6 +35,9 @@ _OBSTACLES: Final = {
     "draft_status": Obstacle.DRAFT,
 }
 
+_PIPELINE_DELAY: Final = timedelta(seconds=60)
+"""How long GitLab may take to create the project's own pipeline for a merge request."""
+
 
 class GitLabMerger(Merger):
     """The project decides the merge method. A request only says whether to squash."""
@@ -46,6 +53,10 @@ class GitLabMerger(Merger):
             raise MergeBlocked(_OBSTACLES.get(status, Obstacle.RULE), status.replace("_", " "))
         if get_field(request, "user", "can_merge") is False:
             raise MergeBlocked(Obstacle.PERMISSION)
+        if get_field(project, "only_allow_merge_if_pipeline_succeeds") and _may_get_pipeline(
+            request
+        ):
+            raise MergeBlocked(Obstacle.CHECKS, "the project's pipeline may still start")
         squashes = get_text(project, "squash_option") in {"always", "default_on"}
         return {"sha": pull.head, "squash": squashes}
 
@@ -61,3 +72,11 @@ class GitLabMerger(Merger):
         if get_field(project, "merge_trains_enabled"):
             raise MergeBlocked(Obstacle.QUEUE)
         return project
+
+
+def _may_get_pipeline(request: Any) -> bool:
+    """Our status creates a passing pipeline if it arrives before the project's own."""
+    if get_text(request, "head_pipeline", "source") != "external":
+        return False
+    created_at = parse_datetime(get_text(request, "head_pipeline", "created_at"))
+    return created_at is not None and timezone.now() - created_at < _PIPELINE_DELAY

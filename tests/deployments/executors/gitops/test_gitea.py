@@ -99,9 +99,10 @@ def test_owner_token_merges_only_under_the_protection(scenario):
         wait_for_message(request, "waits for a review")
         repository.commit("rita")
         repository.review("rita", 1)
-        wait_for_message(request, "its branch to be up to date")
+        wait_for_message(request, "was updated to the latest commit")
+        wait_for_message(request, "required checks (ci/*)")
         assert not repository.get_pull_request(1)["merged"]
-        pass_check(repository.update_branch("rita", 1))
+        pass_check(repository.get_pull_request(1)["head"]["sha"])
         deployment = finish(request)
         assert deployment.state == "succeeded", deployment.reason
         assert deployment.steps.get(verb="apply").record["landed"] == repository.get_head()

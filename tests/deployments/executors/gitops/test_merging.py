@@ -2,6 +2,7 @@
 
 import pytest
 from django.db import connection
+from django.utils import timezone
 
 from deployments.errors import InvalidTarget
 from deployments.executors.port import PermanentError
@@ -10,6 +11,8 @@ from deployments.live_state.rollback import roll_back
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.lock_environment import lock_environment
 from releases.actions.remove_period import remove_calendar_period
+from releases.api.change_request_queries import fetch_request_status
+from releases.api.verdict import Verdict
 from releases.changes.list_rows import get_change_request_url
 from tests import factories
 from tests.deployments.executors.gitops.scenario import freeze, pass_deadline, turn, use_repository
@@ -135,10 +138,41 @@ def test_page_and_timeout_name_the_obstacle(scenario, forge, waiting, client):
     assert forge.pulls[0].state == "closed"
 
 
+@both_providers
+@pytest.mark.parametrize("problem", ["behind", "conflict"])
+def test_outdated_pull_request_is_updated_once(forge, waiting, problem):
+    other = forge.repository.commit({"README.md": "Another environment\n"})
+    forge.rules.problem = problem
+    assert "was updated" in get_message(waiting)
+    head = forge.get_head(forge.pulls[0])
+    assert forge.repository.git("rev-parse", f"{head}^").strip() == other
+    assert "waits for" in get_message(waiting)  # the provider has not noticed yet
+    forge.rules.problem = ""
+    assert turn(waiting).state == "succeeded"
+    assert [merge["sha"] for merge in forge.rules.merges] == [head]
+
+
+@pytest.mark.parametrize("provider", ["gitlab"])
+def test_own_status_does_not_stand_in_for_a_pipeline_that_is_starting(forge, waiting):
+    head, now = forge.pulls[0].head, timezone.now().isoformat()
+    forge.pipeline = {"id": 1, "sha": head, "source": "external", "created_at": now}
+    assert "may still start" in get_message(waiting)
+    forge.pipeline["created_at"] = "2020-01-01T00:00:00.000Z"
+    assert turn(waiting).state == "succeeded"
+
+
+def test_connection_test_rejects_a_branch_that_only_a_bypass_updates(forge, target):
+    forge.rules.restricts_updates = True
+    with pytest.raises(PermanentError, match="restricts updates"):
+        get_executor(target).test(target)
+
+
 def test_freeze_delays_the_merge(scenario, forge, waiting):
     period = freeze(scenario)
     assert "Year end" in get_message(waiting)
     assert is_unchanged(forge)
+    status = fetch_request_status(waiting.number, caller=factories.person("priya"))
+    assert "Year end" in str(Verdict(status).body)
     remove_calendar_period(period, reason="Over.", by=factories.person("priya"))
     assert turn(waiting).state == "succeeded"
 

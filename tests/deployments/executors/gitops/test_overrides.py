@@ -102,3 +102,12 @@ def test_override_after_the_approval_prevents_the_merge(scenario, forge):
     assert (
         forge.repository.read("staging/kustomization.yaml") == FILES["staging/kustomization.yaml"]
     )
+
+
+def test_numeric_tag_from_image_updater_blocks(scenario, forge, configure):
+    """Image Updater writes forcestring in lower case. As a number, the tag would break the schema."""
+    schema = {"properties": {"image": {"properties": {"tag": {"type": "string"}}}}}
+    forge.repository.commit({"chart/values.schema.json": json.dumps(schema)})
+    written = {"name": "image.tag", "value": "20261204", "forcestring": True}
+    configure(HELM, CHART, {"helm": {"parameters": [written]}})
+    assert "overrides" in scenario.submit(scenario.version()).blocking[0]
