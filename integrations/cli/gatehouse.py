@@ -3931,6 +3931,8 @@ def find_request_by_digest(client: ApiClient, environment: str, digest: str) -> 
 # ── checkout.py ───────────────────────────────────────────────────────────────────────────────────
 # The ``checkout`` command, and the check that a deployment job runs the approved commit.
 
+DEPLOYABLE_STATES = ("approved", "scheduled", "queued", "deploying", "verifying")
+
 
 def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
@@ -3943,7 +3945,11 @@ def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
         "--environment",
         default=argparse.SUPPRESS,  # an empty value is checked too
         metavar="NAME",
-        help="the environment whose secrets this job has; refuse a request for another one",
+        help="the environment whose secrets this job has; refuse a request for another one, or one "
+        "that is not approved",
+    )
+    parser.add_argument(
+        "--dry-run", action="store_true", help="check the request, but keep the current commit"
     )
 
 
@@ -3958,14 +3964,16 @@ def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
         )
     if "environment" in args:
         require_environment(request, args.environment)
+        require_approval(client, request)
     commit = client.get(f"change-requests/{number}/pipeline-run/")["commit"]
     if not commit:
         raise CommandError(
             EXIT_FAILURE,
             f"CR-{number} has no commit to check out. Withdraw it, and request again with --commit.",
         )
-    check_out_trusted_commit(commit, accepts_tags=args.tags)
-    client.console.info(f"Checked out {commit[:12]} for CR-{number}.")
+    if not args.dry_run:
+        check_out_trusted_commit(commit, accepts_tags=args.tags)
+        client.console.info(f"Checked out {commit[:12]} for CR-{number}.")
     client.console.result = {
         "change_request": number,
         "environment": request["environment"],
@@ -3984,6 +3992,21 @@ def require_environment(request: Mapping[str, Any], name: str) -> None:
             EXIT_USAGE,
             f"CR-{request['number']} is for {expected}, but this job's environment is "
             f"{name or 'not set'}. Start the job again with the environment {expected}.",
+        )
+
+
+def require_approval(client: ApiClient, request: Mapping[str, Any]) -> None:
+    """The CI system shows a job that succeeds as a deployment, so one that cannot deploy must fail."""
+    if request["state"] == "deployed":
+        check_still_deployed(client, request)
+    elif request["state"] not in DEPLOYABLE_STATES:
+        state = request["state"].replace("_", " ")
+        is_open = request["state"] in UNFINISHED_STATES
+        advice = (
+            "Start the job once it is approved." if is_open else "Request it again in Gatehouse."
+        )
+        raise CommandError(
+            EXIT_FAILURE, f"CR-{request['number']} is {state}, so it was not deployed. {advice}"
         )
 
 
@@ -5442,6 +5465,10 @@ def find_named_request(client: ApiClient, environment: str, args: argparse.Names
 def find_request_to_deploy(client: ApiClient, environment: str, args: argparse.Namespace) -> Any:
     """Return the named change request, or else this version's open or newest one."""
     request = find_named_request(client, environment, args)
+    if args.request and request["state"] in ("failed", "errored"):
+        return (
+            request  # a failed rollback would count as an outdated build, and the job would succeed
+        )
     version = request["release"]["version"] if request else resolve_version(args)
     check_not_outdated(client, version, args)
     if request and (args.request or request["state"] in UNFINISHED_STATES):

@@ -42,3 +42,9 @@ class AssignmentForm(forms.Form):
         widget=forms.CheckboxSelectMultiple,
         help_text="Lets the project's triggers or GitOps targets work without a token.",
     )
+    is_edit = forms.BooleanField(required=False, widget=forms.HiddenInput)
+
+    def clean(self) -> None:
+        """Assigning a repository again, as after a reinstallation, removes no write access."""
+        if not (self.cleaned_data.pop("is_edit", False) or self.cleaned_data.get("grants")):
+            self.cleaned_data["grants"] = None

@@ -51,8 +51,12 @@ def fetch_token(
 
 
 def get_environment_prefix(project_id: int) -> str:
-    rows = RepositoryAssignment.objects.filter(project=project_id).exclude(environment_prefix="")
-    return rows.values_list("environment_prefix", flat=True).first() or ""
+    """Use the repository that has the project's workflows, if that is evident."""
+    rows = list(RepositoryAssignment.objects.filter(project=project_id))
+    with_triggers = [row for row in rows if AppGrant.TRIGGERS in row.grants]
+    without_gitops = [row for row in rows if AppGrant.GITOPS not in row.grants]
+    prefixes = {row.environment_prefix for row in with_triggers or without_gitops}
+    return prefixes.pop() if len(prefixes) == 1 else ""
 
 
 def _get_assignment(project_id: int, api_url: str, grant: AppGrant) -> RepositoryAssignment:

@@ -61,6 +61,7 @@ class AppPage(Page):
                 "project": row.project.slug,
                 "environment_prefix": row.environment_prefix,
                 "grants": row.grants,
+                "is_edit": True,
             }
         )
 

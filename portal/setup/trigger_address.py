@@ -68,4 +68,5 @@ def _build_azure_address(address: str) -> str:
             "https://dev.azure.com/acme/payments/_build?definitionId=7."
         )
     project_path = quote(url.path[: page.start()], safe="/%")
-    return f"{url.scheme}://{url.netloc}{project_path}/_apis/pipelines/{pipeline}"
+    host = url.netloc.rpartition("@")[2]
+    return f"{url.scheme}://{host}{project_path}/_apis/pipelines/{pipeline}"

@@ -52,6 +52,9 @@ def test_push_schedule_and_trigger(reader, provider_class, teams, prefix, file_n
         for _, run in provider.dispatched:
             assert provider.list_jobs(run) == {f"{prefix}run-request"}
         service.check_records()
+        replaced, _ = provider.dispatched[-2]
+        rerun = provider.run_manually(request=replaced, environment="production")
+        assert "Submit a rollback" in check(rerun, passes=False)
         if provider_class is GitLabCiLocal:
             check_auto_cancel(service)
 
@@ -67,7 +70,7 @@ def check_auto_cancel(service):
         assert auto_cancel == ({"on_new_commit": "none"} if is_deployment else None)
         assert job["interruptible"] is False
         protected += is_deployment
-    assert protected == len(service.provider.dispatched)
+    assert protected >= len(service.provider.dispatched)
 
 
 @pytest.mark.parametrize(

@@ -118,13 +118,13 @@ def build_jobs(
 
 
 def _build_manual_job(plan: PipelinePlan, *, is_given_environment: bool) -> Job:
+    """The sign-in precedes the checkout, because an earlier release may lack the files that it uses."""
     checkout = f'{_CLI} checkout "$GATEHOUSE_REQUEST"{"" if plan.branch else " --tags"}'
-    if is_given_environment:
-        checkout += ' --environment "$GATEHOUSE_ENVIRONMENT"'
-    else:
-        checkout = f"GATEHOUSE_ENVIRONMENT=$({checkout})"
+    check = f'{checkout} --dry-run --environment "$GATEHOUSE_ENVIRONMENT"'
+    if not is_given_environment:
+        check = f"GATEHOUSE_ENVIRONMENT=$({checkout} --dry-run)"
     deploy = _deploy(plan, '"$GATEHOUSE_ENVIRONMENT"', ' --request "$GATEHOUSE_REQUEST"')
-    return Job(MANUAL_JOB, [_DOWNLOAD, checkout], deploy=[*remove_old_builds(plan), deploy])
+    return Job(MANUAL_JOB, [_DOWNLOAD, check], deploy=[checkout, *remove_old_builds(plan), deploy])
 
 
 def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:

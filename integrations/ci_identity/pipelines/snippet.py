@@ -1,11 +1,13 @@
 """The pipeline that pages offer for copying."""
 
 from collections.abc import Mapping, Sequence
+from posixpath import basename
 from typing import NamedTuple
 
 from catalog.models import ApiToken, Project
+from common.triggers.kinds import TriggerKind
 from integrations.ci_identity.models import Trust
-from integrations.ci_identity.pipelines.plan import PipelinePlan
+from integrations.ci_identity.pipelines.plan import PipelinePlan, is_pipeline_target
 from integrations.ci_identity.pipelines.systems import CI_SYSTEMS
 from integrations.ci_identity.pipelines.systems.base import CiSystem
 
@@ -33,6 +35,19 @@ class Snippet(NamedTuple):
     def file_name(self) -> str:
         chosen = self.plan.project.pipeline_settings.get("file") if self.is_project_system else ""
         return chosen or self.system.file_name
+
+    @property
+    def other_workflow(self) -> str:
+        """The file name of the workflow that a GitHub trigger starts, if it is not this one."""
+        if self.system is not CI_SYSTEMS["github"]:
+            return ""
+        for environment in filter(is_pipeline_target, self.plan.environments):
+            trigger = environment.target.options.get("trigger", {})
+            name: str = basename(trigger.get("address", "").rstrip("/"))
+            is_file = trigger.get("kind") == TriggerKind.GITHUB and not name.isdecimal()
+            if is_file and name != basename(self.file_name):
+                return name
+        return ""
 
     @property
     def other_files(self) -> Mapping[str, str]:

@@ -8,12 +8,16 @@ from typing import TYPE_CHECKING, Any
 
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.arguments import require_non_empty
-from integrations.cli.src.change_requests import parse_request_number
+from integrations.cli.src.change_requests import UNFINISHED_STATES, parse_request_number
 from integrations.cli.src.errors import EXIT_FAILURE, EXIT_SUCCESS, EXIT_USAGE, CommandError
 from integrations.cli.src.git import Checkout
+from integrations.cli.src.reruns import check_still_deployed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+
+
+DEPLOYABLE_STATES = ("approved", "scheduled", "queued", "deploying", "verifying")
 
 
 def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
@@ -27,7 +31,11 @@ def add_checkout_arguments(parser: argparse.ArgumentParser) -> None:
         "--environment",
         default=argparse.SUPPRESS,  # an empty value is checked too
         metavar="NAME",
-        help="the environment whose secrets this job has; refuse a request for another one",
+        help="the environment whose secrets this job has; refuse a request for another one, or one "
+        "that is not approved",
+    )
+    parser.add_argument(
+        "--dry-run", action="store_true", help="check the request, but keep the current commit"
     )
 
 
@@ -42,14 +50,16 @@ def handle_checkout(client: ApiClient, args: argparse.Namespace) -> int:
         )
     if "environment" in args:
         require_environment(request, args.environment)
+        require_approval(client, request)
     commit = client.get(f"change-requests/{number}/pipeline-run/")["commit"]
     if not commit:
         raise CommandError(
             EXIT_FAILURE,
             f"CR-{number} has no commit to check out. Withdraw it, and request again with --commit.",
         )
-    check_out_trusted_commit(commit, accepts_tags=args.tags)
-    client.console.info(f"Checked out {commit[:12]} for CR-{number}.")
+    if not args.dry_run:
+        check_out_trusted_commit(commit, accepts_tags=args.tags)
+        client.console.info(f"Checked out {commit[:12]} for CR-{number}.")
     client.console.result = {
         "change_request": number,
         "environment": request["environment"],
@@ -68,6 +78,21 @@ def require_environment(request: Mapping[str, Any], name: str) -> None:
             EXIT_USAGE,
             f"CR-{request['number']} is for {expected}, but this job's environment is "
             f"{name or 'not set'}. Start the job again with the environment {expected}.",
+        )
+
+
+def require_approval(client: ApiClient, request: Mapping[str, Any]) -> None:
+    """The CI system shows a job that succeeds as a deployment, so one that cannot deploy must fail."""
+    if request["state"] == "deployed":
+        check_still_deployed(client, request)
+    elif request["state"] not in DEPLOYABLE_STATES:
+        state = request["state"].replace("_", " ")
+        is_open = request["state"] in UNFINISHED_STATES
+        advice = (
+            "Start the job once it is approved." if is_open else "Request it again in Gatehouse."
+        )
+        raise CommandError(
+            EXIT_FAILURE, f"CR-{request['number']} is {state}, so it was not deployed. {advice}"
         )
 
 

@@ -43,6 +43,10 @@ def find_named_request(client: ApiClient, environment: str, args: argparse.Names
 def find_request_to_deploy(client: ApiClient, environment: str, args: argparse.Namespace) -> Any:
     """Return the named change request, or else this version's open or newest one."""
     request = find_named_request(client, environment, args)
+    if args.request and request["state"] in ("failed", "errored"):
+        return (
+            request  # a failed rollback would count as an outdated build, and the job would succeed
+        )
     version = request["release"]["version"] if request else resolve_version(args)
     check_not_outdated(client, version, args)
     if request and (args.request or request["state"] in UNFINISHED_STATES):

@@ -10,7 +10,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.access.account_authority import require_superuser
 from catalog.errors import InvalidInput, InvalidState, NotFound
-from catalog.models import Environment, Project, User
+from catalog.models import Project, User
 from catalog.permissions import Permission
 from catalog.protection.review import require_second_approver, reviewed_action
 from common.github_access import AppGrant
@@ -19,6 +19,7 @@ from integrations.ci_gates.models import GateConnection, GateState
 from integrations.github_app.access import load_app_credentials
 from integrations.github_app.actions.register import NOT_REGISTERED
 from integrations.github_app.audit_events import GitHubAppEvent
+from integrations.github_app.dependents import find_protected_dependents
 from integrations.github_app.grants import GRANT_LABELS
 from integrations.github_app.models import GitHubApp, RepositoryAssignment
 from integrations.outbound.client import IntegrationError, PermanentError
@@ -113,7 +114,7 @@ def _save_assignment(
                 "environment_prefix",
                 f"The project {other.project.slug} owns the environments {other.environment_prefix}* "
                 "of this repository. Give each project a prefix that does not overlap, such as "
-                f"{project.slug}/.",
+                f"{project.slug}/. If the other has none, edit its assignment first.",
             )
     current = shared.filter(project=project).first()
     if not _only_removes_grants(current, fields, prefix):
@@ -164,19 +165,24 @@ def _only_removes_grants(
 def _review_assignment(
     url: str, project: Project, current: RepositoryAssignment | None, values: dict[str, Any]
 ) -> None:
-    """The repository's workflows can use the approvals of each project that it is assigned to.
+    """The repository's workflows can use the project's approvals, so its protection applies.
 
-    So the project's own protection applies, and new write access also needs that of the others.
+    New write access also needs a reviewer of each other project that depends on the repository.
     """
     before = {"environment_prefix": current.environment_prefix} if current else {}
     after, current_grants = {"url": url, **values}, current.grants if current else []
     if "grants" in values:
         before["grants"] = _describe_grants(current_grants)
         after["grants"] = _describe_grants(values["grants"])
+    shared = RepositoryAssignment.objects.filter(repository_id=values["repository_id"])
+    if writers := shared.exclude(project=project).exclude(grants=[]).count():
+        after["other_projects_with_write_access"] = writers
     protected = list(project.environments.protected())
     others = []
     if set(values.get("grants", ())) - set(current_grants):
-        others = _list_protected_elsewhere(project, values["repository_id"])
+        others = find_protected_dependents(
+            url, values["name"], values["repository_id"], without=project
+        )
     if others:
         require_second_approver(
             summary=f"Give a project write access to the shared GitHub repository {values['name']}",
@@ -195,12 +201,6 @@ def _review_assignment(
             project=project,
             environments=protected,
         )
-
-
-def _list_protected_elsewhere(project: Project, repository_id: int) -> list[Environment]:
-    shared = RepositoryAssignment.objects.filter(repository_id=repository_id)
-    projects = shared.exclude(project=project).values("project")
-    return list(Environment.objects.protected().filter(project__in=projects))
 
 
 def _describe_grants(grants: Iterable[str]) -> str:

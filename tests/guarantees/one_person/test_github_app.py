@@ -5,13 +5,16 @@ import pytest
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.update_environment import update_environment
 from catalog.errors import NotPermitted
+from catalog.secrets.actions import set_secret
 from common.github_access import AppGrant
+from deployments.actions.set_target import TargetSpec, set_target
 from integrations.github_app.models import RepositoryAssignment
 from tests import factories
 from tests.catalog.protection.helpers import approved, proposed
+from tests.deployments.executors.gitops.scenario import PLAIN
 from tests.integrations.ci_gates.test_clearance import browser
 from tests.integrations.github_app.conftest import app, github, world
-from tests.integrations.github_app.helpers import add_app_trigger, assign
+from tests.integrations.github_app.helpers import add_app_trigger, assign, build_workflow_url
 
 __all__ = ["app", "github", "world"]
 
@@ -53,6 +56,27 @@ def test_unprotected_project_is_no_way_into_the_repository(protected, grant):
     assert "acme/payments" in page and "side-door" not in page.lower()
     approve_config_change(change, by=protected.oskar)
     assert get_grants(side) == [grant]
+
+
+@pytest.mark.parametrize("use", ["build", "trigger", "gitops"])
+def test_repository_is_protected_without_an_assignment(world, app, github, use):
+    admin, clone_url = factories.admin(), f"{github.url}/Acme/payments.git"
+    set_secret(world.project, name="own", value="x", hosts=["127.0.0.1"], by=admin)
+    trigger = {"kind": "github", "address": build_workflow_url(github), "ref": "main"}
+    specs = {
+        "build": TargetSpec(executor="manual"),
+        "trigger": TargetSpec(executor="pipeline", trigger=trigger | {"secret": "own"}),
+        "gitops": TargetSpec(executor="gitops", repository_url=clone_url, **PLAIN),
+    }
+    set_target(world.production, specs[use], by=admin)
+    if use == "build":
+        factories.version(world.project, repository=clone_url, commit="a" * 40)
+    update_environment(world.production, protected=True, by=admin)
+
+    side = factories.project("side-door")
+    proposed(lambda: assign(side, grants=["gitops"]))
+    github.repositories["acme/payments-docs"] = 8
+    assert assign(side, "acme/payments-docs", grants=["gitops"]).grants == ["gitops"]
 
 
 def test_using_a_grant_in_a_protected_target_needs_a_second_person(protected, github):

@@ -211,6 +211,9 @@ def test_sample_pipeline_survives_a_rerun_and_a_second_tag(kind, run_job, world,
     for other in ("staging", ""):
         output = check(run_manually(other), 2)
         assert "again with the environment production" in output and "Checked out" not in output
+    label = ChangeRequest.objects.get(state="rejected").label
+    output = check(run_manually("production"), 1)
+    assert "is rejected" in output and "Checked out" not in output
 
 
 @pytest.mark.parametrize("kind", list(TRUSTS))

@@ -66,6 +66,18 @@ def test_open_request_names_the_ignored_options(project):
     )
 
 
+def test_rerun_of_a_failed_rollback_fails(project):
+    for label in ("v1", "v2"):
+        project.commit(label)
+        project.deploy(label, "--request", project.ship(label).label)
+    project.cli("v2", "rollback", "staging", "--reason", "Errors")
+    approve_newest()
+    options = ("--request", ChangeRequest.objects.first().label, "--no-downgrade")
+    project.deploy("v1", *options, script="exit 7", status=7)
+    assert "Skipping" not in project.deploy("v1", *options, status=1)
+    assert project.deployed == ["v1", "v2"]
+
+
 @report_only
 def test_named_report_only_request_is_deployed_once(project):
     project.commit("v1")

@@ -118,6 +118,13 @@ def test_page_fills_in_the_assignment_to_edit(granted):
         assert browser(factories.admin()).get(f"/github-app/?edit={value}").status_code == 200
 
 
+def test_page_removes_grants_only_in_an_edit(granted):
+    fields = {"project": "payments", "repository": "acme/payments"}
+    for more, expected in (({}, ["triggers"]), ({"is_edit": "True"}, [])):
+        browser(factories.admin()).post("/github-app/repositories/", fields | more)
+        assert RepositoryAssignment.objects.get().grants == expected
+
+
 def test_ci_gate_gives_a_triggered_run_no_other_request(world, github, granted):
     started = approved(world)
     sweep_after()
@@ -129,7 +136,10 @@ def test_ci_gate_gives_a_triggered_run_no_other_request(world, github, granted):
     assert f"for {started.label}" in held.said and "Remove the CI gate" in held.said
 
 
-def test_generated_jobs_use_the_projects_github_environments(world, granted):
+def test_generated_jobs_use_the_projects_github_environments(world, github, granted):
+    github.repositories["acme/deploy"] = 8
+    assign(world.project, "acme/deploy", prefix="other/", grants=["gitops"])
+    assert "environment: ${{ inputs" in build_snippet(world.project, "github").text
     assign(world.project, prefix="payments/")
     text = build_snippet(world.project, "github").text
     assert "environment: payments/${{ inputs.environment }}" in text

@@ -35,6 +35,10 @@ def test_workflow_can_have_another_name(admin):
     address = Target.objects.get(executor="pipeline").options["trigger"]["address"]
     assert address.endswith("/actions/workflows/gatehouse.yml")
 
+    assert "The trigger starts" not in admin.get(PAGE).text
+    admin.post(STEP, fields | {"file": "deploy.yml"})
+    assert "The trigger starts <code>gatehouse.yml</code>" in admin.get(PAGE).text
+
 
 def test_files_that_gitlab_includes_count_as_source_paths(admin):
     admin.post(STEP, {"system": "gitlab", "use_token": "on", "file": "ignored.yml"})

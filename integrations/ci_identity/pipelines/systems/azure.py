@@ -45,7 +45,10 @@ def _write(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
 def _write_stage(plan: PipelinePlan, stage: Job, *, uses_oidc: bool) -> Iterator[str]:
     yield f"- stage: {_to_identifier(stage.name)}\n  dependsOn: [{_to_identifier(stage.needs)}]"
     if not (stage.needs or stage.is_manual):
-        yield "  condition: notIn(variables['Build.Reason'], 'Schedule', 'PullRequest')"
+        is_released = "startsWith(variables['Build.SourceBranch'], 'refs/tags/')"
+        if plan.branch:
+            is_released = f"eq(variables['Build.SourceBranch'], 'refs/heads/{plan.branch}')"
+        yield f"  condition: and({is_released}, ne(variables['Build.Reason'], 'Schedule'))"
     yield "  jobs:"
     for job in stage.split():
         environment = "${{ parameters.environment }}" if job.is_manual else job.environment

@@ -72,8 +72,8 @@ SYSTEM: Final = CiSystem(
     manual_run="select Run workflow on the Actions page, and enter its number and environment",
     existing_jobs="Keep it in a file of its own. In a shared workflow, every deployment would run "
     "your other jobs, and their `concurrency` could cancel it.",
-    environment_hint="Each deployment runs in the GitHub environment of the same name, and gets its "
-    "secrets. If you limit an environment to some branches, allow the default branch.",
+    environment_hint="Each deployment runs in the GitHub environment that it names, and gets its "
+    "secrets. If you limit an environment to some refs, allow the default branch and what you release.",
     image_hint="For GHCR, add `packages: write` to the permissions.",
     no_build_hint="A tag or commit that a workflow pushes with its own GITHUB_TOKEN starts no "
     "workflow. Push it with a GitHub App's token, such as from actions/create-github-app-token.",
