@@ -92,13 +92,16 @@ def _get_secret(dispatch: Dispatch, trigger: PipelineTrigger) -> str:
 
 def _build_job(dispatch: Dispatch, trigger: PipelineTrigger) -> Job:
     request, own_id = dispatch.change_request, f"gatehouse-{dispatch.key}"
+    inputs = {"request": request.label, "environment": request.environment.name}
+    if trigger.is_shared:
+        inputs["request_project"] = request.project.slug
     return Job(
         own_id=own_id,
         address=trigger.address,
         ref=trigger.ref,
         secret=_get_secret(dispatch, trigger),
         id_input="dispatch_id",
-        inputs={"request": request.label, "environment": request.environment.name},
+        inputs=inputs,
         prefers_inputs=True,
         payload=lambda: {
             "type": "pipeline.requested",

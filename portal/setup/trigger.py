@@ -38,6 +38,7 @@ _DEFAULT_KINDS: Final = {
     "azure": TriggerKind.AZURE,
     "jenkins": TriggerKind.JENKINS,
 }
+_GITLAB_KINDS: Final = (TriggerKind.GITLAB_INPUTS, TriggerKind.GITLAB_TRIGGER)
 _SECRET_HELP: Final[dict[str, str]] = {
     TriggerKind.GITHUB: (
         "Leave empty to use the GitHub App, if an administrator lets this project start workflows. "
@@ -83,6 +84,12 @@ class PipelineTriggerForm(forms.Form):
         required=False,
         help_text=describe_by_choice("kind", _SECRET_HELP),
     )
+    shared = forms.BooleanField(
+        label="Other Gatehouse projects use this repository",
+        required=False,
+        help_text="A run then starts only this project's job. The pipeline must declare the input "
+        "request_project, as the generated one does.",
+    )
 
     def __init__(self, plan: PipelinePlan, data: Any = None) -> None:
         kind = _DEFAULT_KINDS.get(
@@ -97,6 +104,7 @@ class PipelineTriggerForm(forms.Form):
         show_field_when(
             self.fields["ref"], "kind", [*KINDS_WITH_REF, TriggerKind.JENKINS], is_needed=True
         )
+        show_field_when(self.fields["shared"], "kind", _GITLAB_KINDS)
 
     def clean_address(self) -> str:
         """Return the API's address, also for the URL of a repository or one of its pages."""
@@ -136,14 +144,20 @@ def set_pipeline_trigger(
     return ConfigChange.objects.filter(review=review).first()
 
 
+def _build_trigger(fields: Mapping[str, str]) -> dict[str, str]:
+    """Leave out the fields that the kind does not use."""
+    trigger = dict(fields)
+    if fields["kind"] not in KINDS_WITH_REF:
+        del trigger["ref"]
+    if not (fields.get("shared") and fields["kind"] in _GITLAB_KINDS):
+        trigger.pop("shared", None)
+    return trigger
+
+
 def _list_actions(
     plan: PipelinePlan, fields: Mapping[str, str], by: User
 ) -> Iterator[Callable[[], object]]:
-    trigger = {
-        name: value
-        for name, value in fields.items()
-        if name != "ref" or fields["kind"] in KINDS_WITH_REF
-    }
+    trigger = _build_trigger(fields)
     for environment in plan.environments:
         if is_pipeline_target(environment) and environment.target.options.get("trigger") != trigger:
             target = environment.target

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from deployments.actions.set_target import TargetSpec, set_target
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from tests import factories
 from tests.integrations.cli.test_client import git
@@ -22,7 +23,7 @@ RELEASED = Path(__file__).parent / "6e406d10"
     ("provider_class", "teams", "prefix", "file_name"),
     [
         (Act, existing_jobs.GITHUB, "Gatehouse orders/", "gatehouse.yml"),
-        (GitLabCiLocal, existing_jobs.GITLAB, "gatehouse-", ""),
+        (GitLabCiLocal, existing_jobs.GITLAB, "gatehouse-orders-", ""),
     ],
     ids=["github", "gitlab"],
 )
@@ -64,7 +65,7 @@ def check_auto_cancel(service):
     paths = service.repository.path.parent.glob("runs/*/orders/.gitlab-ci-local/expanded-*.yml")
     protected = 0
     for configuration in map(yaml.safe_load, map(Path.read_text, paths)):
-        job = configuration["gatehouse-run-request"]
+        job = configuration["gatehouse-orders-run-request"]
         auto_cancel = configuration.get("workflow", {}).get("auto_cancel")
         is_deployment = bool(job["variables"]["GATEHOUSE_REQUEST"])
         assert auto_cancel == ({"on_new_commit": "none"} if is_deployment else None)
@@ -75,7 +76,10 @@ def check_auto_cancel(service):
 
 @pytest.mark.parametrize(
     ("provider_class", "kind", "build"),
-    [(Act, "github", "Gatehouse orders/build"), (GitLabCiLocal, "gitlab", "gatehouse-build")],
+    [
+        (Act, "github", "Gatehouse orders/build"),
+        (GitLabCiLocal, "gitlab", "gatehouse-orders-build"),
+    ],
 )
 def test_only_a_push_builds_the_release_branch(db, tmp_path, provider_class, kind, build):
     """Gatehouse does not run, so the job fails once it has started."""
@@ -84,18 +88,40 @@ def test_only_a_push_builds_the_release_branch(db, tmp_path, provider_class, kin
     text = build_snippet(project, kind).text.replace(
         "on:\n", "on:\n  schedule: [{cron: '0 0 * * *'}]\n", kind == "github"
     )
-    source = tmp_path / "source"
-    (source / provider_class.file_name).parent.mkdir(parents=True)
-    (source / provider_class.file_name).write_text(text)
-    git(source, "init", "--quiet", "--initial-branch=main")
-    git(source, "add", ".")
-    git(source, "commit", "--quiet", "-m", "First")
+    source = create_repository(tmp_path, provider_class.file_name, text)
     git(source, "branch", "feature")
     with closing(provider_class(source, "unused")) as provider:
         assert provider.list_jobs(provider.push("refs/heads/main")) == {build}
         for run in (provider.push("refs/heads/feature"), provider.run_schedule()):
             check(run)
             assert provider.list_jobs(run) == set()
+
+
+def test_two_projects_share_a_gitlab_pipeline(db, tmp_path):
+    texts = []
+    for slug in ("orders", "billing"):
+        environment = factories.project(slug).environments.first()
+        set_target(environment, TargetSpec(executor="pipeline"), by=factories.admin())
+        texts.append(build_snippet(environment.project, "gitlab").text)
+    text = texts[0] + texts[1][texts[1].index("\n.gatehouse-billing:") :]
+    source = create_repository(tmp_path, GitLabCiLocal.file_name, text)
+    git(source, "tag", "1.0.0")
+    with closing(GitLabCiLocal(source, "unused")) as provider:
+        builds = provider.list_jobs(provider.push("refs/tags/1.0.0"))
+        assert builds == {"gatehouse-orders-build", "gatehouse-billing-build"}
+        for slug in ("orders", "billing"):
+            run = provider.run_manually(request="CR-1", environment="qa", request_project=slug)
+            assert provider.list_jobs(run) == {f"gatehouse-{slug}-run-request"}
+
+
+def create_repository(tmp_path, file_name, text):
+    source = tmp_path / "source"
+    (source / file_name).parent.mkdir(parents=True)
+    (source / file_name).write_text(text)
+    git(source, "init", "--quiet", "--initial-branch=main")
+    git(source, "add", ".")
+    git(source, "commit", "--quiet", "-m", "First")
+    return source
 
 
 @pytest.mark.parametrize("provider_class", [Act, GitLabCiLocal])

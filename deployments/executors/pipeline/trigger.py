@@ -16,16 +16,23 @@ from releases.states import PIPELINE_EXECUTOR
 
 _KINDS: Final = [kind.value for kind in TriggerKind if kind != TriggerKind.AIRFLOW]
 _MAX_LENGTHS: Final = {"kind": 20, "address": 500, "ref": 200, "secret": 100}
+_KEYS: Final = (*_MAX_LENGTHS, "shared")
 _REF: Final = re.compile(r"\w[\w./+@-]*", re.ASCII)
 
 
 class PipelineTrigger(NamedTuple):
-    """A target's trigger."""
+    """A target's trigger.
+
+    Attributes:
+        is_shared: whether the pipeline has the jobs of several projects, so that it needs the name of
+            this one. Other pipelines would reject that input.
+    """
 
     kind: TriggerKind
     address: str
     ref: str
     secret: SecretRef
+    is_shared: bool
 
     @property
     def tool(self) -> str:
@@ -50,7 +57,8 @@ def get_trigger(target: Target) -> PipelineTrigger | None:
         url,
         signs_for=address,
     )
-    return PipelineTrigger(kind, url or address, value.get("ref", ""), secret)
+    is_shared = value.get("shared", False)
+    return PipelineTrigger(kind, url or address, value.get("ref", ""), secret, is_shared)
 
 
 def summarize_trigger(value: Mapping[str, str]) -> dict[str, str]:
@@ -69,16 +77,21 @@ class TriggerField(ObjectField):
     """The kind, address, ref and secret of a trigger."""
 
     def display(self, target: Target) -> str:
-        return describe_trigger(summarize_trigger(value)) if (value := self.of(target)) else ""
+        value = self.of(target)
+        if not value:
+            return ""
+        text = describe_trigger(summarize_trigger(value))
+        return f"{text}, shared with other projects" if value.get("shared") else text
 
     def validate(self, value: dict[str, Any]) -> list[str]:
-        if unknown := sorted(value.keys() - _MAX_LENGTHS.keys()):
-            return [f"Unknown key {unknown[0]!r:.80}. Valid keys: {', '.join(_MAX_LENGTHS)}."]
-        for key, text in value.items():
-            if not (
-                isinstance(text, str) and text.isprintable() and len(text) <= _MAX_LENGTHS[key]
-            ):
-                return [f'Set "{key}" to one line of at most {_MAX_LENGTHS[key]} characters.']
+        if unknown := sorted(value.keys() - _KEYS):
+            return [f"Unknown key {unknown[0]!r:.80}. Valid keys: {', '.join(_KEYS)}."]
+        for key, max_length in _MAX_LENGTHS.items():
+            text = value.get(key, "")
+            if not (isinstance(text, str) and text.isprintable() and len(text) <= max_length):
+                return [f'Set "{key}" to one line of at most {max_length} characters.']
+        if not isinstance(value.get("shared", False), bool):
+            return ['Set "shared" to true or false.']
         if value.get("kind") not in _KINDS:
             return [f'Set "kind" to one of {", ".join(_KINDS)}.']
         return self._check_settings(TriggerKind(value["kind"]), value)

@@ -17,8 +17,6 @@ SIGN_IN: Final = (
     "# Sign in to your cloud here, so that its credentials do not expire during the wait."
 )
 MANUAL_JOB: Final = "run-request"
-JOB_PREFIX: Final = "gatehouse-"
-"""Starts the names of jobs that share a file with the team's."""
 _CLI: Final = "python3 gatehouse"
 _FAILS_OPEN: Final = '[ "${GATEHOUSE_FAIL_OPEN:-}" = 1 ]'
 _IS_OUTAGE: Final = f"[ ! -s gatehouse ] && {_FAILS_OPEN}"

@@ -65,6 +65,11 @@ class PipelinePlan:
         }
 
     @property
+    def name(self) -> str:
+        """Starts the names of jobs that share a file with those of the team and other projects."""
+        return f"gatehouse-{self.project.slug}"
+
+    @property
     def shell_build_store(self) -> str:
         """The build store, for use within double quotes."""
         return self.build_store.replace("~/", "$HOME/", 1).removesuffix("/")

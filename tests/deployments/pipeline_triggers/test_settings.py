@@ -11,7 +11,7 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.models import Target
 from integrations.git_providers.actions.add_repository import add_repository
 from tests import factories
-from tests.deployments.pipeline_triggers.scenario import add_trigger, build_trigger
+from tests.deployments.pipeline_triggers.scenario import add_trigger, build_trigger, sweep_after
 from tests.integrations.ci_gates.test_clearance import browser
 from tests.support.api_clients import create_api_client
 
@@ -36,6 +36,7 @@ def test_invalid_trigger_is_rejected(world, tool):
         ({"kind": "airflow"}, "one of"),
         ({"kind": ["github"]}, "one line"),
         ({"url": "x"}, "Unknown key"),
+        ({"shared": "yes"}, "true or false"),
         ({"ref": ""}, "branch or tag"),
         ({"kind": "webhook"}, "Remove"),
         ({"address": ""}, "address"),
@@ -121,6 +122,21 @@ def test_form_accepts_the_urls_that_people_copy(world):
             Target.objects.get(environment=world.staging).options["trigger"]["address"] == address
         )
         assert "--detach" in page and "a new value" not in page
+
+
+@pytest.mark.parametrize("kind", ["gitlab_inputs"])
+def test_trigger_in_a_shared_repository_names_the_project(world, tool):
+    fields = build_trigger(tool, "gitlab_inputs") | {"shared": "on"}
+    browser(factories.admin()).post(FORM, fields)
+    tool.inputs.add("request_project")
+    projects = []
+    tool.on_start = lambda run, inputs: projects.append(inputs["request_project"])
+    world.staging.refresh_from_db()
+
+    world.approve(world.request())
+    sweep_after()
+
+    assert projects == ["payments"]
 
 
 def test_form_names_what_is_missing(world):

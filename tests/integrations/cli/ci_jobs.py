@@ -11,7 +11,6 @@ from urllib.parse import quote
 import yaml
 
 from integrations.ci_identity import pipelines
-from integrations.ci_identity.pipelines.jobs import JOB_PREFIX
 from tests.support.oidc_issuer import AUDIENCE
 
 PIPELINES = Path(pipelines.__file__).parent
@@ -98,7 +97,8 @@ def get_job_steps(kind, text, name):
     *_, document = yaml.safe_load_all(text)
     wait = name.replace("deploy-", "wait-")
     has_wait_job = wait != name and wait in text.replace("_", "-")
-    prefix = JOB_PREFIX if f"{JOB_PREFIX}{name}:" in text else ""
+    prefixed = re.search(rf"(gatehouse-[\w-]+-){name}:", text)
+    prefix = prefixed[1] if prefixed else ""
     return [
         step
         for job in ([wait, name] if has_wait_job else [name])

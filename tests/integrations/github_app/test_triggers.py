@@ -131,9 +131,9 @@ def test_ci_gate_gives_a_triggered_run_no_other_request(world, github, granted):
     at_branch_head = submit(world)
     deliver(github.start_job(COMMIT))
     process_gate_connection(granted.connection_id)
-    held = GateRequest.objects.get()
-    assert held.change_request != at_branch_head
-    assert f"for {started.label}" in held.said and "Remove the CI gate" in held.said
+    gate_request = GateRequest.objects.get()
+    assert gate_request.change_request != at_branch_head
+    assert f"for {started.label}" in gate_request.said and "Remove the CI gate" in gate_request.said
 
 
 def test_generated_jobs_use_the_projects_github_environments(world, github, granted):

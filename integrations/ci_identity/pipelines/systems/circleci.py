@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from integrations.ci_identity.pipelines.jobs import JOB_PREFIX, Job, build_jobs
+from integrations.ci_identity.pipelines.jobs import Job, build_jobs
 from integrations.ci_identity.pipelines.plan import PipelinePlan
 from integrations.ci_identity.pipelines.systems.base import (
     CiSystem,
@@ -20,18 +20,18 @@ def _write(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
     jobs = [part for job in whole_jobs for part in job.split()]
     yield 'version: 2.1\nparameters:\n  request: {type: string, default: ""}'
     yield '  environment: {type: string, default: ""}'
-    yield "executors:\n  gatehouse:\n    docker:\n      - image: cimg/python:3.13"
+    yield f"executors:\n  {plan.name}:\n    docker:\n      - image: cimg/python:3.13"
     yield f"    environment:\n{list_variables(plan, 6)}"
     yield "      GATEHOUSE_REQUEST: << pipeline.parameters.request >>"
     yield "      GATEHOUSE_ENVIRONMENT: << pipeline.parameters.environment >>\njobs:"
     for job in jobs:
-        yield f"  {JOB_PREFIX}{job.name}:\n    executor: gatehouse\n    steps:\n      - checkout"
+        yield f"  {plan.name}-{job.name}:\n    executor: {plan.name}\n    steps:\n      - checkout"
         if plan.builds_image and job is jobs[0]:
             yield "      - setup_remote_docker"
         scripts = [select_token(step, plan, job, uses_oidc=uses_oidc) for step in job.steps]
         step = f"      - run:\n          name: {job.name}\n          no_output_timeout: 1h"
         yield list_steps(scripts, f"{step}\n          command: |", 12)
-    yield f"workflows:\n  {JOB_PREFIX}release:"
+    yield f"workflows:\n  {plan.name}-release:"
     yield f'    when: {_HAS_NO_REQUEST} and pipeline.trigger.type != "schedule"\n    jobs:'
     for job in jobs:
         yield from _write_workflow_entry(plan, job)
@@ -39,14 +39,14 @@ def _write(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
 
 def _write_workflow_entry(plan: PipelinePlan, job: Job) -> Iterator[str]:
     """A context that does not exist fails the job, so it is only suggested."""
-    name = f"{JOB_PREFIX}{job.name}"
+    name = f"{plan.name}-{job.name}"
     if job.is_manual:
         yield f'  {name}:\n    when: pipeline.parameters.request != ""\n    jobs:'
         yield f"      - {name}  # add the context of pipeline.parameters.environment"
         return
     yield f"      - {name}:"
     if job.needs:
-        yield f"          requires: [{JOB_PREFIX}{job.needs}]"
+        yield f"          requires: [{plan.name}-{job.needs}]"
     if job.environment:
         yield f"          # context: {job.environment}"
     if plan.branch:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from textwrap import indent
 from typing import Final
 
-from integrations.ci_identity.pipelines.jobs import JOB_PREFIX, Job, build_jobs
+from integrations.ci_identity.pipelines.jobs import Job, build_jobs
 from integrations.ci_identity.pipelines.plan import PipelinePlan
 from integrations.ci_identity.pipelines.systems.base import (
     FULL_HISTORY,
@@ -34,6 +34,11 @@ _WORKFLOW_WARNING: Final = (
 # The trigger kind "gitlab" sends the request as a variable instead of an input.
 _HAS_REQUEST: Final = '"$[[ inputs.request ]]" != "" || $GATEHOUSE_REQUEST'
 _HAS_NO_REQUEST: Final = '"$[[ inputs.request ]]" == "" && $GATEHOUSE_REQUEST == null'
+_IS_OWN_REQUEST: Final = (
+    '$GATEHOUSE_REQUEST && ($GATEHOUSE_REQUEST_PROJECT == "" || '
+    "$GATEHOUSE_REQUEST_PROJECT == $GATEHOUSE_PROJECT)"
+)
+_INPUTS: Final = INPUTS | {"request_project": "Its project, if several use this repository"}
 
 
 def _write(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
@@ -47,8 +52,8 @@ def _write(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
         yield f"        if: '{_HAS_REQUEST}'"
     yield from _write_template(plan, uses_oidc=uses_oidc)
     for job in build_jobs(plan, timeout="2h", tag="$CI_COMMIT_TAG"):
-        yield f"\n{JOB_PREFIX}{job.name}:\n  extends: .gatehouse"
-        yield from _write_conditions(job)
+        yield f"\n{plan.name}-{job.name}:\n  extends: .{plan.name}"
+        yield from _write_conditions(plan, job)
         script = select_token(job.script, plan, job, uses_oidc=uses_oidc)
         if job.is_manual:
             script = f"{_WORKFLOW_WARNING}\n{script}"
@@ -58,7 +63,7 @@ def _write(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
 def _write_inputs() -> Iterator[str]:
     """The pattern keeps a value from changing the rules that contain it."""
     yield "spec:  # needs GitLab 17.11\n  inputs:"
-    for name, text in INPUTS.items():
+    for name, text in _INPUTS.items():
         yield f"""    {name}: {{description: "{text}", default: "", regex: '^[\\w-]*$'}}"""
     yield "---\nvariables:"
     yield '  GATEHOUSE_RUN_NAME: "$[[ inputs.request ]] $[[ inputs.dispatch_id ]]"'
@@ -67,7 +72,7 @@ def _write_inputs() -> Iterator[str]:
 def _write_template(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
     """A deployment run does not load the team's defaults, so no job of ours inherits them."""
     ref = f'$CI_COMMIT_BRANCH == "{plan.branch}"' if plan.branch else "$CI_COMMIT_TAG"
-    yield "\n.gatehouse:\n  image: python:3.13\n  stage: deploy"
+    yield f"\n.{plan.name}:\n  image: python:3.13\n  stage: deploy"
     yield "  inherit: {default: false, variables: false}\n  interruptible: false\n  timeout: 3h"
     yield f'  rules:\n    - if: $CI_PIPELINE_SOURCE == "push" && {ref}'
     if uses_oidc:
@@ -75,15 +80,16 @@ def _write_template(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
     yield f'  variables:\n{list_variables(plan, 4)}\n    GIT_DEPTH: "0"  {FULL_HISTORY}'
 
 
-def _write_conditions(job: Job) -> Iterator[str]:
+def _write_conditions(plan: PipelinePlan, job: Job) -> Iterator[str]:
     if job.needs:
-        yield f"  needs: [{JOB_PREFIX}{job.needs}]"
+        yield f"  needs: [{plan.name}-{job.needs}]"
     if job.environment:
         yield f'  environment: "{job.environment}"'
     if job.is_manual:
-        yield "  rules:\n    - if: $GATEHOUSE_REQUEST\n  environment: $GATEHOUSE_ENVIRONMENT"
+        yield f"  rules:\n    - if: {_IS_OWN_REQUEST}\n  environment: $GATEHOUSE_ENVIRONMENT"
         yield '  variables:\n    GATEHOUSE_REQUEST: "$[[ inputs.request ]]"'
         yield '    GATEHOUSE_ENVIRONMENT: "$[[ inputs.environment ]]"'
+        yield '    GATEHOUSE_REQUEST_PROJECT: "$[[ inputs.request_project ]]"'
 
 
 SYSTEM: Final = CiSystem(
@@ -99,7 +105,8 @@ SYSTEM: Final = CiSystem(
     existing_jobs=f"Keep your own configuration in `{_OWN_JOBS_FILE}`, which it includes. Its `stages` must "
     "have `deploy`, and its `workflow` rules must allow the pushes that you release. Your jobs "
     "run as before, but never in a deployment. The Gatehouse jobs inherit nothing from them, so "
-    "add runner tags and variables to `.gatehouse`.",
+    "add runner tags and variables to their template. If another Gatehouse project uses the "
+    "repository, keep both projects' jobs below one `spec` and `include`.",
     environment_hint="Each deployment runs in the GitLab environment of the same name, and gets its "
     "variables. In a protected one, allow the trigger token's user to deploy.",
     image_hint="The python image has no Docker.",
