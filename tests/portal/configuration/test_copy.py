@@ -96,6 +96,17 @@ def test_error_creates_nothing(cached_world):
     assert not Project.objects.filter(slug="billing").exists()
 
 
+def test_deployment_job_gets_a_token_that_cannot_submit(cached_world):
+    set_target(cached_world.production, TargetSpec(executor="pipeline"), by=factories.admin())
+    sign_in("oskar")
+    response = confirm(preview("Billing"))
+    [copied] = response.context["result"].copies
+    assert copied.deploy_token in response.text
+    job = APIClient(headers={"Authorization": f"Bearer {copied.deploy_token}"})
+    assert job.get("/api/v1/projects/billing/").status_code == 200
+    assert job.post("/api/v1/projects/billing/change-requests/", {}, format="json").status_code == 403
+
+
 def test_report_only_is_offered_and_follows_the_source(cached_world):
     for environment in (cached_world.staging, cached_world.production):
         set_target(environment, TargetSpec(executor="pipeline"), by=factories.admin())
