@@ -88,6 +88,7 @@ def find_side_effects(
         for field in sorted(old.keys() | new.keys())
         if not images.explains(field, old.get(field, _ABSENT), new.get(field, _ABSENT))
         and not _replaces_reference(old.get(field), new.get(field), replacements)
+        and not _removes_empty_container(field, old, new)
     ]
     charts = [step for step in changed if step.to.artifact.kind == ArtifactKind.CHART]
     others = [_describe(field) for field in fields if not (charts and _is_version_label(field))]
@@ -102,6 +103,14 @@ def find_side_effects(
 
 def _is_version_label(field: _Field) -> bool:
     return field[-3:-1] == ("metadata", "labels") and field[-1] in _VERSION_LABELS
+
+
+def _removes_empty_container(
+    field: _Field, old: Mapping[_Field, Any], new: Mapping[_Field, Any]
+) -> bool:
+    """A Kustomize patch leaves the name of a container that its base has dropped. That cannot run."""
+    is_name = field[-3] in {"containers", "initContainers"} and field[-1] == "name"
+    return is_name and field not in new and (*field[:-1], "image") not in old
 
 
 def _replaces_reference(old: Any, new: Any, replacements: Sequence[tuple[str, str]]) -> bool:

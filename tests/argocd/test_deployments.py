@@ -165,14 +165,18 @@ def test_sync_that_does_not_end_is_named(app):
     app.wait_for_operation(lambda operation: "hook" in operation.get("message", ""))
     pass_deadline(request)
     assert "The sync is running: waiting for completion of hook" in turn(request).reason
+    turn(request)
+    status = fetch_request_status(request.number, caller=factories.person("priya"))
+    assert "An earlier sync is still running" in json.loads(Verdict(status).body)["reasons"][-1]
     pass_deadline(request)
     reason = finish(request).reason
     assert "has the previous manifests again" in reason and "terminate it in Argo CD" in reason
 
 
-def test_application_that_is_pinned_to_a_commit_blocks_a_request(app):
-    app.create({"targetRevision": app.forge.repository.tip()}, PLAIN)
-    assert "targetRevision is a commit" in app.scenario.submit(app.scenario.version()).blocking[0]
+@pytest.mark.parametrize("length", [8, 40])
+def test_application_that_is_pinned_to_a_commit_blocks_a_request(app, length):
+    app.create({"targetRevision": app.forge.repository.tip()[:length]}, PLAIN)
+    assert "is pinned to a commit" in app.scenario.submit(app.scenario.version()).blocking[0]
 
 
 def test_verdict_shows_the_error_while_argo_cd_retries(app):

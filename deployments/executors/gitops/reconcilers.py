@@ -15,6 +15,8 @@ from deployments.executors.gitops.object_fields import get_field, get_list, get_
 
 _COMMIT: Final = re.compile(r"(?<![0-9a-f])(?:[0-9a-f]{40}|(?<=\+)[0-9a-f]{12})(?![0-9a-f])")
 """In ``main@sha1:<commit>``, or abbreviated in a chart version such as ``1.0.0+<commit>``."""
+_HASH: Final = re.compile(r"[0-9A-Fa-f]{7,}")
+"""What Argo CD takes for a commit, unless a ref has that name."""
 _REJECTED: Final = re.compile(r"dry-run failed.*(\bInvalid\b|field not declared in schema)")
 _LOCAL_SERVER: Final = "https://kubernetes.default.svc"
 _LOCAL_NAME: Final = "in-cluster"
@@ -37,6 +39,7 @@ class Source(NamedTuple):
 
     url: str
     path: str
+    revision: str
 
 
 class Resource(NamedTuple):
@@ -120,9 +123,9 @@ def _describe_operation(operation: dict[str, Any]) -> str:
 def _list_pinned_sources(live: dict[str, Any]) -> list[Source]:
     sources = get_list(live, "spec", "sources") or [get_mapping(live, "spec", "source")]
     return [
-        Source(get_text(source, "repoURL"), get_text(source, "path"))
+        Source(*(get_text(source, key) for key in ("repoURL", "path", "targetRevision")))
         for source in sources
-        if _COMMIT.fullmatch(get_text(source, "targetRevision")) and get_text(source, "path")
+        if _HASH.fullmatch(get_text(source, "targetRevision")) and get_text(source, "path")
     ]
 
 

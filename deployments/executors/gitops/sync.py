@@ -1,7 +1,6 @@
 """Wait until Argo CD or Flux has applied a commit, and check what it applied."""
 
 import posixpath
-from dataclasses import replace
 from typing import Any, Final
 
 from catalog.protection.paths import is_within
@@ -29,15 +28,14 @@ def read_sync_state(config: Config, work: Work | None = None) -> SyncState:
     """Raises like ``read_reconciler``, and like ``check_placement``."""
     state = RECONCILERS[config.reconciler].parse(read_reconciler(config, work))
     check_placement(config, state)
-    if _is_pinned(config, state) and not state.suspension:
-        return replace(state, suspension=f"targetRevision is a commit, not branch {config.branch}")
     return state
 
 
 def _is_pinned(config: Config, state: SyncState) -> bool:
     """A tag or another branch may follow the target's branch, but a commit cannot."""
     return any(
-        is_same_repository(source.url, config.url)
+        source.revision != config.branch
+        and is_same_repository(source.url, config.url)
         and is_within(config.path, posixpath.normpath(source.path))
         for source in state.pinned
     )
@@ -51,6 +49,8 @@ def describe_problem(config: Config, state: SyncState, *, is_own: bool = False) 
     name = describe_reconciler(config)
     if state.suspension:
         return f"{name} is suspended: {state.suspension}. Resume it."
+    if _is_pinned(config, state):
+        return f"{name} is pinned to a commit. Set its targetRevision to {config.branch}."
     if not state.condition:
         return ""
     if is_own or deploys_to_target(config, state):
@@ -63,12 +63,13 @@ def check_reconciler(config: Config, request: ChangeRequest, work: Work | None =
     """Return the reconciler's problem, which the change may fix.
 
     Raises:
-        PermanentError: it is suspended. That is usual during an incident, so urgent requests go on.
+        PermanentError: it is suspended or pinned. That is usual in an incident, so urgent requests go on.
     """
     if not config.reconciler:
         return ""
     state = read_sync_state(config, work)
-    if state.suspension and request.kind not in {ChangeKind.ROLLBACK, ChangeKind.EMERGENCY}:
+    is_stopped = state.suspension or _is_pinned(config, state)
+    if is_stopped and request.kind not in {ChangeKind.ROLLBACK, ChangeKind.EMERGENCY}:
         raise PermanentError(describe_problem(config, state))
     return describe_problem(config, state)
 
@@ -105,9 +106,14 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
         )
     elif state.is_manual and not problem:
         problem = "It does not sync automatically. Sync the application."
-    progress = (
-        "" if problem else redact_values(_describe_progress(config, state, revisions), values)
-    )
+    progress = ""
+    if not problem and (state.running.commits or state.progress):
+        is_current = revisions.find(state.running)
+        detail = redact_values(_describe_progress(config, state, revisions), values)
+        if is_current:
+            progress = f"The sync is running{detail}."
+        else:  # Argo CD starts no sync while one runs, and one can wait for a resource without end.
+            problem = f"An earlier sync is still running{detail}. If it does not end, terminate it in Argo CD."
     if work.is_past_deadline:
         advice = problem or progress
         advice = advice or f"Check that it follows branch {config.branch} and syncs automatically."
@@ -121,15 +127,10 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
 
 
 def _describe_progress(config: Config, state: SyncState, revisions: "_Revisions") -> str:
-    """Argo CD starts no sync while one runs, and a sync can wait for a resource without end."""
-    if not state.running.commits and not state.progress:
-        return ""
-    is_current, detail = bool(revisions.find(state.running)), ""
+    """Return a colon and the running sync's message, if it is known to be the target's own."""
     if state.progress and (revisions.is_own or deploys_to_target(config, state)):
-        detail = f": {printable(state.progress, _MAX_MESSAGE_LENGTH).rstrip('.')}"
-    if is_current:
-        return f"The sync is running{detail}."
-    return f"An earlier sync is still running{detail}. If it does not end, terminate it in Argo CD."
+        return f": {printable(state.progress, _MAX_MESSAGE_LENGTH).rstrip('.')}"
+    return ""
 
 
 class _Revisions:

@@ -297,7 +297,9 @@ def test_rollback_works_after_an_edit_of_the_base(service, forge, base, names):
     forge.repository.commit({"base/api.yaml": base})
 
     rollback = roll_back(service.scenario.staging, reason="Errors.", by=factories.person("priya"))
-    assert turn(service.scenario.complete_dry_run(rollback.number)).state == "succeeded"
+    rollback = service.scenario.complete_dry_run(rollback.number)
+    assert not get_risks(rollback, "side_effect")
+    assert turn(rollback).state == "succeeded"
     containers = build_overlay(forge.repository)["spec"]["template"]["spec"]["containers"]
     assert [container["name"] for container in containers] == names
     assert {"name": "MODEL_URI", "value": "models:/churn/2"} in containers[-1]["env"]
