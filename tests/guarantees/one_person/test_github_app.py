@@ -8,6 +8,7 @@ from catalog.errors import NotPermitted
 from catalog.secrets.actions import set_secret
 from common.github_access import AppGrant
 from deployments.actions.set_target import TargetSpec, set_target
+from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.github_app.models import RepositoryAssignment
 from tests import factories
 from tests.catalog.protection.helpers import approved, proposed
@@ -58,17 +59,25 @@ def test_unprotected_project_is_no_way_into_the_repository(protected, grant):
     assert get_grants(side) == [grant]
 
 
-@pytest.mark.parametrize("use", ["build", "trigger", "gitops"])
+@pytest.mark.parametrize("use", ["trust", "build", "trigger", "gitops"])
 def test_repository_is_protected_without_an_assignment(world, app, github, use):
     admin, clone_url = factories.admin(), f"{github.url}/Acme/payments.git"
     set_secret(world.project, name="own", value="x", hosts=["127.0.0.1"], by=admin)
     trigger = {"kind": "github", "address": build_workflow_url(github), "ref": "main"}
     specs = {
-        "build": TargetSpec(executor="manual"),
         "trigger": TargetSpec(executor="pipeline", trigger=trigger | {"secret": "own"}),
         "gitops": TargetSpec(executor="gitops", repository_url=clone_url, **PLAIN),
     }
-    set_target(world.production, specs[use], by=admin)
+    set_target(world.production, specs.get(use, TargetSpec(executor="manual")), by=admin)
+    if use == "trust":
+        create_oidc_trust(
+            factories.service_account(world.project, "builder"),
+            issuer="https://git.example.test/_services/token",
+            kind="github",
+            claims={"repository_id": "7", "repository_owner_id": "1", "ref": "refs/tags/*"},
+            check_issuer=False,
+            by=admin,
+        )
     if use == "build":
         factories.version(world.project, repository=clone_url, commit="a" * 40)
     update_environment(world.production, protected=True, by=admin)
