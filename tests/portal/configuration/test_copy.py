@@ -104,7 +104,9 @@ def test_deployment_job_gets_a_token_that_cannot_submit(cached_world):
     assert copied.deploy_token in response.text
     job = APIClient(headers={"Authorization": f"Bearer {copied.deploy_token}"})
     assert job.get("/api/v1/projects/billing/").status_code == 200
-    assert job.post("/api/v1/projects/billing/change-requests/", {}, format="json").status_code == 403
+    assert (
+        job.post("/api/v1/projects/billing/change-requests/", {}, format="json").status_code == 403
+    )
 
 
 def test_report_only_is_offered_and_follows_the_source(cached_world):

@@ -105,8 +105,7 @@ SYSTEM: Final = CiSystem(
     existing_jobs=f"Keep your own configuration in `{_OWN_JOBS_FILE}`, which it includes. Its `stages` must "
     "have `deploy`, and its `workflow` rules must allow the pushes that you release. Your jobs "
     "run as before, but never in a deployment. The Gatehouse jobs inherit nothing from them, so "
-    "add runner tags and variables to their template. If another Gatehouse project uses the "
-    "repository, keep both projects' jobs below one `spec` and `include`.",
+    "add runner tags and variables to their template.",
     environment_hint="Each deployment runs in the GitLab environment of the same name, and gets its "
     "variables. In a protected one, allow the trigger token's user to deploy.",
     image_hint="The python image has no Docker.",
