@@ -10,6 +10,7 @@ from redis.exceptions import RedisError
 
 from audit.integrity.verification import verify_log
 from audit.signer.__main__ import load_signer
+from catalog.actions.create_role import add_missing_built_in_roles
 from portal.backup import database
 from portal.backup.archive import Archive
 from portal.backup.errors import BackupError
@@ -103,6 +104,7 @@ class Restore:
             "recover_log", "--open-new" if self._options.new_log else "--reimport", stdout=output
         )
         report(output.getvalue().strip())
+        add_missing_built_in_roles()  # migrate skips this while the log lacks entries
         return verify_log().findings
 
     def _load_database(self) -> None:

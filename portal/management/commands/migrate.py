@@ -6,6 +6,7 @@ from django.core.management.commands import migrate
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.template.defaultfilters import pluralize
 
+from audit.status.restore_detection import get_restore_error
 from catalog.actions.create_role import add_missing_built_in_roles
 from portal.initial_schema import load_initial_schema
 from releases.state_history.catch_up import analyze_history, catch_up_all
@@ -22,7 +23,8 @@ class Command(migrate.Command):
                 self.stdout.write("Created the schema in the empty database.")
         super().handle(*args, **options)
         if is_complete and options["database"] == DEFAULT_DB_ALIAS:
-            add_missing_built_in_roles()
+            if not get_restore_error():  # no event can be recorded until the log is recovered
+                add_missing_built_in_roles()
             self._record_history(options["verbosity"])
 
     def _record_history(self, verbosity: int) -> None:

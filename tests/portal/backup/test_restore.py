@@ -170,6 +170,26 @@ def test_backup_with_an_older_schema_and_an_unsigned_log_is_migrated(make_site, 
     assert_working(site)
 
 
+@pytest.mark.slow
+def test_backup_from_before_an_upgrade_gets_the_newer_roles(make_site, tmp_path):
+    """Adding a role is an event, which must wait until the lost entries are imported."""
+    site = make_site(migrated=True)
+    site.rows("DELETE FROM catalog_role WHERE slug = 'on-call'")
+    with site.active():
+        factories.project()
+    site.sign()
+    site.manage("backup", tmp_path / "old.tar")
+    site.manage("migrate")
+    site.sign(events=3)
+
+    site.manage("restore", tmp_path / "old.tar", "--replace")
+
+    assert site.rows("SELECT built_in FROM catalog_role WHERE slug = 'on-call'") == [(True,)]
+    assert_working(site)
+    with site.active():
+        assert [result for result in reconcile() if not result.ok] == []
+
+
 def test_unusable_backups_and_wrong_keys_change_nothing(source, make_site, tmp_path, settings):
     site, file = make_site(), tmp_path / "backup.tar"
     file.write_bytes(source.backup.read_bytes()[:-5000])
