@@ -6,7 +6,8 @@ names and free text are stored in ``Disclosure``, encrypted with each data subje
 can be erased without invalidating a proof.
 """
 
-from typing import Any, NoReturn
+from datetime import timedelta
+from typing import Any, Final, NoReturn
 
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import BrinIndex
@@ -14,6 +15,9 @@ from django.db import models
 from django.db.models.functions import Now
 
 from audit.parts import FactsDecoder
+
+MAX_SIGNING_DELAY: Final = timedelta(minutes=2)
+"""How long an entry may wait for a checkpoint before that counts as a failure."""
 
 
 class TransactionIdField(models.BigIntegerField):  # type: ignore[type-arg]  # not subscriptable at run time

@@ -8,8 +8,15 @@ mkdir -p secrets/shared docker/credentials/clusters docker/credentials/webhooks 
 # Read a setting from the environment, or else from .env, which Compose also reads.
 setting() {
   eval "value=\${$1:-}"
-  [ -n "$value" ] || [ ! -f .env ] || value=$(sed -n "s/^$1=//p" .env | tail -n 1 | tr -d "\"'")
+  [ -n "$value" ] || [ ! -f .env ] || value=$(read_env_file "$1")
   printf '%s' "$value"
+}
+
+# As in Compose, ignore a byte order mark, CRLF, quotes, "export", spaces and comments. The last line wins.
+read_env_file() {
+  LC_ALL=C tr -d '\357\273\277\r"'"'" <.env \
+    | LC_ALL=C sed -n -E "s/^[[:blank:]]*(export[[:blank:]]+)?$1[[:blank:]]*[=:][[:blank:]]*//p" \
+    | LC_ALL=C sed -E 's/[[:blank:]]+(#.*)?$//' | tail -n 1
 }
 
 # Use only letters and digits, because the secrets appear in URLs.
@@ -27,6 +34,11 @@ if [ -z "$name" ]; then
   host=$(setting GATEHOUSE_HOST)
   name="${host:-localhost}/gatehouse"
 fi
+case $name in *[[:space:]+$]*)
+  echo "gatehouse: the audit log cannot be named $name. Set GATEHOUSE_HOST or LOG_ORIGIN" >&2
+  echo "without spaces, plus signs or variables." >&2
+  exit 1
+esac
 if [ ! -s secrets/signer_key ]; then
   key=secrets/.signer
   rm -f "$key"*
@@ -49,6 +61,7 @@ if [ ! -s secrets/signer_key ]; then
 elif [ "$(cut -d + -f 3 secrets/signer_key | head -n 1)" != "$name" ]; then
   echo "gatehouse: secrets/signer_key is the key of another log, not $name. Restore the previous value of" >&2
   echo "GATEHOUSE_HOST or LOG_ORIGIN, or delete the key if Gatehouse has never used it." >&2
+  echo "A running signer needs a restart to read a new key: docker compose restart signer" >&2
   exit 1
 fi
 
@@ -67,4 +80,5 @@ find secrets -mindepth 1 -user "$(id -u)" ! -type l -exec chmod u+w,a+rX {} +
 # The checkout may be private too. Credentials that you put in these directories keep their modes.
 find . -maxdepth 3 -user "$(id -u)" \( -path './docker/*' \( -type d -o -name '*.sh' \) \
   -o -path ./audit/sql/roles.sql \) -exec chmod a+rX {} +
+echo "gatehouse: the audit log's permanent name is $name."
 echo "gatehouse: the secrets are in secrets/. Start with:  docker compose up --build"

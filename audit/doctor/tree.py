@@ -3,8 +3,10 @@
 from collections.abc import Iterator
 
 from django.db import connection
+from django.utils import timezone
 
 from audit.doctor.results import DoctorResult, build_result, fetch_rows, fetch_value
+from audit.models import MAX_SIGNING_DELAY, Leaf
 from audit.tlog.merkle import MerkleFrontier
 
 _CHUNK_SIZE = 20_000
@@ -50,7 +52,7 @@ def _iter_leaf_hashes() -> Iterator[bytes]:
 
 
 def check_sealing() -> DoctorResult:
-    """Check that the sequencer is not halted and that no checkpoint is ahead of the tree."""
+    """Check that the sequencer is not halted, and that the checkpoints keep up with the tree."""
     ((origin, size, root),) = fetch_rows("SELECT origin, size, root FROM audit_tree")
     problems = [reason for (reason,) in fetch_rows("SELECT reason FROM audit_halt ORDER BY id")]
     signed = 0
@@ -62,5 +64,10 @@ def check_sealing() -> DoctorResult:
             )
         elif signed == size and bytes(signed_root) != bytes(root):
             problems.append(f"The signed root hash at size {signed} does not match the tree.")
+    overdue = timezone.now() - MAX_SIGNING_DELAY
+    if Leaf.objects.filter(idx=signed, event__recorded_at__lt=overdue).exists():
+        problems.append(
+            f"Only {signed} of {size} entries are signed. Check that the signer is running, and read its log."
+        )
     success_message = f"The latest checkpoint covers {signed} of {size} entries."
     return build_result("sealing", problems, success_message=success_message)

@@ -9,12 +9,11 @@ from django.utils import timezone
 from audit.integrity.alerts import raise_integrity_alert, resolve_integrity_alert
 from audit.integrity.models import IntegrityAlertKind, VerificationRun
 from audit.integrity.rejected_entries import get_rejection_alert_message
-from audit.models import Checkpoint, Event, Halt, Leaf, Pending, Tree
+from audit.models import MAX_SIGNING_DELAY, Checkpoint, Event, Halt, Leaf, Pending, Tree
 from audit.status.checkpoints import get_witnessed_size
 from audit.status.trust import InvalidWitnessPolicy, load_witness_policy
 
 MAX_SEALING_DELAY: Final = timedelta(minutes=1)
-MAX_SIGNING_DELAY: Final = timedelta(minutes=2)
 MAX_WITNESS_DELAY: Final = timedelta(minutes=30)
 MAX_VERIFICATION_AGE: Final = timedelta(hours=36)
 HEARTBEAT_INTERVAL: Final = timedelta(hours=1)

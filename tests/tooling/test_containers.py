@@ -277,6 +277,45 @@ def test_secrets_script_writes_every_secret_once(tmp_path):
     assert (tmp_path / "secrets").stat().st_mode & 0o077 == 0
 
 
+def make_secrets(tmp_path, settings):
+    (tmp_path / "docker").mkdir()
+    script = shutil.copy(CHECKOUT / "docker/make-secrets.sh", tmp_path / "docker")
+    (tmp_path / ".env").write_bytes(settings.encode())
+    bare = {"PATH": os.environ["PATH"]}
+    return subprocess.run(["sh", script], check=False, capture_output=True, text=True, env=bare)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "GATEHOUSE_HOST=gh.example.com\r\nLOG_ORIGIN=\r\n",
+        "GATEHOUSE_HOST=gh.example.com # production",
+        "GATEHOUSE_HOST='gh.example.com' \n# GATEHOUSE_HOST=old.example.com\n",
+        "\ufeffGATEHOUSE_HOST=gh.example.com\n",
+        "GATEHOUSE_HOST=old.example.com\n  export GATEHOUSE_HOST = gh.example.com\n",
+        "LOG_ORIGIN: gh.example.com/gatehouse\n",
+    ],
+)
+def test_secrets_script_reads_settings_as_compose_does(tmp_path, settings):
+    assert "gh.example.com/gatehouse" in make_secrets(tmp_path, settings).stdout
+    key = SigningKey.parse((tmp_path / "secrets/signer_key").read_text().strip())
+    assert key.name == "gh.example.com/gatehouse"
+    if COMPOSE_PROGRAM:
+        shutil.copy(CHECKOUT / "docker-compose.yml", tmp_path)
+        configuration = subprocess.check_output([COMPOSE_PROGRAM, "config"], cwd=tmp_path)
+        sequencer = yaml.safe_load(configuration)["services"]["sequencer"]
+        assert sequencer["environment"]["LOG_ORIGIN"] == key.name
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("host", ["gh.${DOMAIN}", "gh example", "gh+1"])
+def test_secrets_script_makes_no_key_for_an_invalid_name(tmp_path, host):
+    result = make_secrets(tmp_path, f"GATEHOUSE_HOST={host}\n")
+    assert result.returncode == 1 and host in result.stderr
+    assert not (tmp_path / "secrets/signer_key").exists()
+
+
 @pytest.mark.integration
 def test_signer_key_must_match_host_in_env_file(tmp_path):
     (tmp_path / "docker").mkdir()

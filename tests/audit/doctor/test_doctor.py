@@ -307,6 +307,11 @@ TAMPERINGS = [
     (check_tree, _after(SEQUENCED, "DELETE FROM audit_event"), "3 leaves do not match"),
     (check_sealing, "INSERT INTO audit_halt (said_by, reason) VALUES ('x', 'No.')", "No."),
     (check_sealing, SIGNED.format(5), "covers 5 entries, but the tree has only 0"),
+    (
+        check_sealing,
+        _after(SEQUENCED, "UPDATE audit_event SET recorded_at = now() - interval '5 minutes'"),
+        "Check that the signer is running",
+    ),
     (check_sealing, SIGNED.format(0), "signed root hash at size 0 does not match"),
 ]
 
