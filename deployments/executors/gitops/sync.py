@@ -99,21 +99,11 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
             change.check_applied_overrides(base, applied)
         work.warn(step, "")
         return f"{name} applied commit {applied[:12]}."
-    problem = redact_values(describe_problem(config, state, is_own=revisions.is_own), values)
-    if matched:
-        problem = (
-            "Only hooks differ, which starts no automatic sync. Sync the application to run them."
-        )
-    elif state.is_manual and not problem:
-        problem = "It does not sync automatically. Sync the application."
+    problem = redact_values(_describe_obstacle(config, state, revisions, matched), values)
     progress = ""
-    if not problem and (state.running.commits or state.progress):
-        is_current = revisions.find(state.running)
+    if not problem and _is_syncing(state):
         detail = redact_values(_describe_progress(config, state, revisions), values)
-        if is_current:
-            progress = f"The sync is running{detail}."
-        else:  # Argo CD starts no sync while one runs, and one can wait for a resource without end.
-            problem = f"An earlier sync is still running{detail}. If it does not end, terminate it in Argo CD."
+        progress = f"The sync is running{detail}."
     if work.is_past_deadline:
         advice = problem or progress
         advice = advice or f"Check that it follows branch {config.branch} and syncs automatically."
@@ -124,6 +114,29 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
     return work.suspend(
         step, f"Waiting for {name} to apply commit {commit[:12]}. {problem or progress}".strip()
     )
+
+
+def _describe_obstacle(
+    config: Config, state: SyncState, revisions: "_Revisions", matched: str
+) -> str:
+    """Return what keeps the reconciler from applying the commit, if anything does."""
+    if matched:
+        return (
+            "Only hooks differ, which starts no automatic sync. Sync the application to run them."
+        )
+    if problem := describe_problem(config, state, is_own=revisions.is_own):
+        return problem
+    if state.is_manual:
+        return "It does not sync automatically. Sync the application."
+    if _is_syncing(state) and not revisions.find(state.running):
+        # Argo CD starts no sync while one runs, and one can wait for a resource without end.
+        detail = _describe_progress(config, state, revisions)
+        return f"An earlier sync is still running{detail}. If it does not end, terminate it in Argo CD."
+    return ""
+
+
+def _is_syncing(state: SyncState) -> bool:
+    return bool(state.running.commits or state.progress)
 
 
 def _describe_progress(config: Config, state: SyncState, revisions: "_Revisions") -> str:
