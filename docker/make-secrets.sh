@@ -5,18 +5,24 @@ umask 077
 cd "$(dirname "$0")/.."
 mkdir -p secrets/shared docker/credentials/clusters docker/credentials/webhooks docker/credentials/models
 
-# Read a setting from the environment, or else from .env, which Compose also reads.
+if [ -f .env ] && ! LC_ALL=C tr -d '\000' <.env | cmp -s - .env; then
+  echo "gatehouse: Compose cannot read .env. Save it as UTF-8, not UTF-16." >&2
+  exit 1
+fi
+
+# As in Compose, a variable of the environment overrides .env, even if it is empty.
 setting() {
-  eval "value=\${$1:-}"
-  [ -n "$value" ] || [ ! -f .env ] || value=$(read_env_file "$1")
+  eval "value=\${$1:-} is_set=\${$1+yes}"
+  [ -n "$is_set" ] || [ ! -f .env ] || value=$(read_env_file "$1")
   printf '%s' "$value"
 }
 
 # As in Compose, ignore a byte order mark, CRLF, quotes, "export", spaces and comments. The last line wins.
 read_env_file() {
-  LC_ALL=C tr -d '\357\273\277\r"'"'" <.env \
-    | LC_ALL=C sed -n -E "s/^[[:blank:]]*(export[[:blank:]]+)?$1[[:blank:]]*[=:][[:blank:]]*//p" \
-    | LC_ALL=C sed -E 's/[[:blank:]]+(#.*)?$//' | tail -n 1
+  bom=$(printf '\357\273\277')
+  LC_ALL=C tr -d '\r' <.env \
+    | LC_ALL=C sed -n -E "s/^($bom)?[[:blank:]]*(export[[:blank:]]+)?$1[[:blank:]]*[=:][[:blank:]]*//p" \
+    | LC_ALL=C sed -E -e "s/^[\"']([^\"']*)[\"'].*/\1/" -e 's/[[:blank:]]+(#.*)?$//' | tail -n 1
 }
 
 # Use only letters and digits, because the secrets appear in URLs.

@@ -277,11 +277,11 @@ def test_secrets_script_writes_every_secret_once(tmp_path):
     assert (tmp_path / "secrets").stat().st_mode & 0o077 == 0
 
 
-def make_secrets(tmp_path, settings):
+def make_secrets(tmp_path, settings, encoding="utf-8", **variables):
     (tmp_path / "docker").mkdir()
     script = shutil.copy(CHECKOUT / "docker/make-secrets.sh", tmp_path / "docker")
-    (tmp_path / ".env").write_bytes(settings.encode())
-    bare = {"PATH": os.environ["PATH"]}
+    (tmp_path / ".env").write_bytes(settings.encode(encoding))
+    bare = {"PATH": os.environ["PATH"], **variables}
     return subprocess.run(["sh", script], check=False, capture_output=True, text=True, env=bare)
 
 
@@ -294,6 +294,7 @@ def make_secrets(tmp_path, settings):
         "GATEHOUSE_HOST='gh.example.com' \n# GATEHOUSE_HOST=old.example.com\n",
         "\ufeffGATEHOUSE_HOST=gh.example.com\n",
         "GATEHOUSE_HOST=old.example.com\n  export GATEHOUSE_HOST = gh.example.com\n",
+        'GATEHOUSE_HOST="gh.example.com"#production\n',
         "LOG_ORIGIN: gh.example.com/gatehouse\n",
     ],
 )
@@ -306,6 +307,19 @@ def test_secrets_script_reads_settings_as_compose_does(tmp_path, settings):
         configuration = subprocess.check_output([COMPOSE_PROGRAM, "config"], cwd=tmp_path)
         sequencer = yaml.safe_load(configuration)["services"]["sequencer"]
         assert sequencer["environment"]["LOG_ORIGIN"] == key.name
+
+
+@pytest.mark.integration
+def test_empty_variable_overrides_the_env_file(tmp_path):
+    settings = "LOG_ORIGIN=old.example.com/log\nGATEHOUSE_HOST=gÿ.example.com\n"
+    assert "gÿ.example.com/gatehouse" in make_secrets(tmp_path, settings, LOG_ORIGIN="").stdout
+
+
+@pytest.mark.integration
+def test_secrets_script_makes_no_key_from_utf16(tmp_path):
+    result = make_secrets(tmp_path, "GATEHOUSE_HOST=gh.example.com\r\n", "utf-16")
+    assert result.returncode == 1 and "UTF-8" in result.stderr
+    assert not (tmp_path / "secrets/signer_key").exists()
 
 
 @pytest.mark.integration
