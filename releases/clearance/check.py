@@ -93,7 +93,7 @@ def _check_enforced(change_request: ChangeRequest, now: datetime) -> Clearance:
     if state in STARTED_STATES and not evaluation.quorum.met:
         if _has_lost_exemption_to_risk(evaluation):
             reasons.append(_explain_late_risks(evaluation))
-        lost = _explain_lost_approvals(change_request)
+        lost = _explain_lost_approvals(evaluation)
         return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
     unaccepted = explain_unaccepted_risks(evaluation.unaccepted, evaluation.count)
     if state in OPEN_STATES:
@@ -140,14 +140,19 @@ def _explain_late_risks(evaluation: ChangeRequestEvaluation) -> Reason:
     return replace(reason, actor=Actor.REQUESTER).with_advice("Correct the cause if you can.")
 
 
-def _explain_lost_approvals(change_request: ChangeRequest) -> Reason:
-    template = (
-        "The approvals of {request} are no longer valid, and it cannot be approved again because its "
-        "deployment has started."
-        if change_request.rules
-        else "{request} now needs approval, but cannot be approved because its deployment has started."
-    )
-    return Wait.APPROVALS_LOST(template, request=change_request.label).with_advice()
+def _explain_lost_approvals(evaluation: ChangeRequestEvaluation) -> Reason:
+    request = evaluation.context.change_request
+    if not request.rules:
+        return Wait.APPROVALS_LOST(
+            "{request} now needs approval, but cannot be approved because its deployment has started.",
+            request=request.label,
+        ).with_advice()
+    return Wait.APPROVALS_LOST(
+        "The approvals of {request} are no longer valid, because {cause} changed after its "
+        "deployment had started. It cannot be approved again.",
+        request=request.label,
+        cause=evaluation.invalidation_cause,
+    ).with_advice()
 
 
 def _deny_superseded(label: str, newer: str) -> Clearance:

@@ -8,6 +8,7 @@ from typing import Any, Self
 
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.approvals.eligibility import EligibleApprovers
+from releases.approvals.statement import describe_statement_changes
 from releases.blockers.start_check import DeploymentStartCheck
 from releases.context.change import ChangeContext
 from releases.context.dry_run import DryRunResult
@@ -82,6 +83,15 @@ class ChangeRequestEvaluation:
     def invalid_approvals(self) -> list[Approval]:
         """The approvals that no longer count, and have not been invalidated yet."""
         return [row for row in self.context.decisions if row not in self.approvals]
+
+    @property
+    def invalidation_cause(self) -> str:
+        """What has changed since the approvals were last counted."""
+        before = self.context.change_request.statement
+        changes = []
+        if before is not None and before.digest != self.digest:
+            changes = describe_statement_changes(before.document, self.document)
+        return ", ".join(changes) or "the approver's eligibility or the approval's validity"
 
     @property
     def blocking(self) -> list[str]:

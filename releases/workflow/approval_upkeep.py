@@ -8,7 +8,6 @@ from audit.recording.data_subjects import PersonalText
 from audit.recording.record import record
 from catalog.models import User
 from releases.approvals.accepted_risks import get_acceptances
-from releases.approvals.statement import describe_statement_changes
 from releases.audit_events import ReleaseEvent
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.models import Approval, ChangeRequest
@@ -24,8 +23,7 @@ def invalidate_approvals(
     invalidated = evaluation.invalid_approvals
     if not invalidated:
         return
-    changes = _describe_statement_changes(change_request, evaluation)
-    cause = ", ".join(changes) or "the approver's eligibility or the approval's validity"
+    cause = evaluation.invalidation_cause
     Approval.objects.filter(pk__in=[approval.pk for approval in invalidated]).update(
         voided_at=evaluation.at, void_reason=f"{cause} changed"[:500]
     )
@@ -37,15 +35,6 @@ def invalidate_approvals(
         approvals=[approval.pk for approval in invalidated],
         what=cause,
     )
-
-
-def _describe_statement_changes(
-    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
-) -> list[str]:
-    before = change_request.statement
-    if before is None or before.digest == evaluation.digest:
-        return []
-    return describe_statement_changes(before.document, evaluation.document)
 
 
 def _get_approver_names(invalidated: Sequence[Approval]) -> PersonalText:

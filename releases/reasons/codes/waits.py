@@ -89,7 +89,7 @@ class Wait(ReasonCode):
         "approvals_lost",
         "The approvals became invalid or insufficient after the deployment had started.",
         Actor.DEPLOYER,
-        "Mark the deployment as failed and submit a new change request.",
+        "If the deployment is still in progress, mark it as failed. Then submit a new change request.",
     )
     LEGACY_WAIT = (
         "legacy_wait",

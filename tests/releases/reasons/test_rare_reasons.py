@@ -5,6 +5,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
+from catalog.actions.end_membership import end_membership
 from catalog.actions.issue_token import issue_token
 from catalog.models import ConfigChange, Environment, TokenScope
 from deployments.actions.submit_manual_result import submit_manual_result
@@ -45,6 +46,14 @@ def test_new_failure_ends_the_approvals_of_a_started_request(team):
         "gate_failed",
         "approvals_lost",
     ]
+
+
+def test_lost_approvals_name_what_changed_after_the_start(team):
+    request = start(team)
+    end_membership(team.project.memberships.get(user=team.ben), by=team.admin)
+    reason = check_clearance(request).causes[-1]
+    assert "the approver's eligibility" in reason.message
+    assert "changed after its deployment had started" in reason.message
 
 
 @pytest.mark.reasons("evaluating")
