@@ -29,6 +29,7 @@ class CiSystem:
         deploy_token_location: the same for the manual job's token; empty if it has none of its own.
         manual_run: completes the sentence "To deploy one request, …".
         existing_jobs: how to add the pipeline to a repository that already has one.
+        shared_repository_hint: what else projects that share a repository must do.
         environment_hint: how the deployment job gets the secrets of its environment.
         image_hint: what the build job lacks for pushing a container image.
         no_build_hint: why a push may start no build.
@@ -45,6 +46,7 @@ class CiSystem:
     deploy_token_location: str = ""
     manual_run: str
     existing_jobs: str = ""
+    shared_repository_hint: str = ""
     environment_hint: str = ""
     image_hint: str = ""
     no_build_hint: str = ""

@@ -106,6 +106,7 @@ SYSTEM: Final = CiSystem(
     "have `deploy`, and its `workflow` rules must allow the pushes that you release. Your jobs "
     "run as before, but never in a deployment. The Gatehouse jobs inherit nothing from them, so "
     "add runner tags and variables to their template.",
+    shared_repository_hint="In each trigger, select “Other Gatehouse projects use this repository”.",
     environment_hint="Each deployment runs in the GitLab environment of the same name, and gets its "
     "variables. In a protected one, allow the trigger token's user to deploy.",
     image_hint="The python image has no Docker.",
