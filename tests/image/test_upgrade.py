@@ -25,13 +25,6 @@ def upgrade(installation) -> None:
     installation.wait_until_ready()
 
 
-def restore_with(installation, branch: str) -> None:
-    """Restore the backup from before the upgrade, on the same host."""
-    installation.run(f"git checkout {branch}\ndocker compose build")
-    installation.run(installation.read_blocks("backup.md", "Docker Compose")[3])
-    installation.wait_until_ready()
-
-
 @pytest.mark.enable_socket
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("installation", ["previous"], indirect=True)
@@ -56,8 +49,11 @@ def test_upgrade_keeps_data_and_a_waiting_pipeline(reader, installation):
     models = "curl --fail localhost:5000/api/2.0/mlflow/registered-models/search"
     assert "churn" in installation.run(models)
 
+    restore_on_same_host = installation.read_blocks("backup.md", "Docker Compose")[3]
     for branch in ("current", "previous"):
-        restore_with(installation, branch)
+        installation.run(f"git checkout {branch}\ndocker compose build")
+        installation.run(restore_on_same_host)
+        installation.wait_until_ready()
         assert read_running_version(installation) == installation.run(PRINT_VERSION)
         team.check_deployed("v1.0.0")
         installation.run("docker compose exec web python manage.py audit_doctor")
