@@ -4006,7 +4006,8 @@ def require_approval(client: ApiClient, request: Mapping[str, Any]) -> None:
             "Start the job once it is approved." if is_open else "Request it again in Gatehouse."
         )
         raise CommandError(
-            EXIT_FAILURE, f"CR-{request['number']} is {state}, so it was not deployed. {advice}"
+            EXIT_FAILURE,
+            f"CR-{request['number']} is {state}, so this job cannot deploy it. {advice}",
         )
 
 

@@ -53,9 +53,9 @@ def test_push_schedule_and_trigger(reader, provider_class, teams, prefix, file_n
         for _, run in provider.dispatched:
             assert provider.list_jobs(run) == {f"{prefix}run-request"}
         service.check_records()
-        replaced, _ = provider.dispatched[-2]
-        rerun = provider.run_manually(request=replaced, environment="production")
-        assert "Submit a rollback" in check(rerun, passes=False)
+        rolled_back, _ = provider.dispatched[-2]
+        rerun = provider.run_manually(request=rolled_back, environment="production")
+        assert f"{rolled_back} is rolled back" in check(rerun, passes=False)
         if provider_class is GitLabCiLocal:
             check_auto_cancel(service)
 

@@ -48,6 +48,15 @@ def test_checkout_refuses_a_commit_that_no_trusted_ref_contains(project, checkou
     assert "any tag" in project.cli("v1", "checkout", label, "--tags", status=1)
 
 
+def test_checkout_refuses_a_request_that_was_replaced(project):
+    project.ship("v1")
+    label = ChangeRequest.objects.get(environment__name="staging").label
+    command = ("v1", "checkout", label, "--dry-run", "--environment", "staging")
+    project.cli(*command)
+    project.ship("v2")
+    assert "Submit a rollback" in project.cli(*command, status=1)
+
+
 @both_modes
 def test_rerun_continues_with_the_next_environment(project, world):
     world.policy(environment="production")
