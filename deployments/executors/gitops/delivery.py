@@ -6,7 +6,8 @@ The step's record is written before each external change:
 * ``pull``: the pull request's number, which survives a squash merge, unlike a commit or a trailer;
 * ``statuses``: the last status of each head commit and GitLab pipeline; empty while it is being published;
 * ``checked``: the head and base commits that were last compared with the approval;
-* ``merges``: whether Gatehouse merges the pull request itself.
+* ``merges``: whether Gatehouse merges the pull request itself;
+* ``outdated_COMMIT``: when that head commit was first seen behind its base, if that delays the merge.
 
 Admission enforcement sets ``hold`` in it to the reason why the cluster would reject the change.
 """
@@ -229,6 +230,7 @@ class Delivery(ABC):
         """
         merger = get_merger(self.change.config)
         fields = merger.prepare(pull)
+        self._wait_after_base_moves(pull, merger.outdated_delay)
         if self._forge.get(pull.number) != pull:  # no provider has a condition for the base branch
             raise MergeBlocked(Obstacle.CHECKING)
         self.work.confirm()
@@ -238,6 +240,17 @@ class Delivery(ABC):
         if merged.is_open:
             raise MergeBlocked(Obstacle.CHECKING)
         return merged
+
+    def _wait_after_base_moves(self, pull: PullRequest, delay: timedelta) -> None:
+        """Otherwise the merge could pass a rule that requires an up-to-date branch.
+
+        Further commits do not extend the delay, so a busy branch cannot hold the merge.
+        """
+        tip = self.step.record["checked"][-1]
+        if not delay or self._attempts.get(pull.head) == tip:
+            return
+        if self.work.time_since(self.step, f"outdated_{pull.head}") < delay:
+            self._suspend(f"The base of pull request {pull} has moved. Waiting for the provider.")
 
     def _wait_for_clearance(self, pull: PullRequest) -> None:
         if blockers := self.get_blockers() or self.step.record.get("hold"):

@@ -2,6 +2,7 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable
+from datetime import timedelta
 from enum import Enum
 from http import HTTPStatus
 from typing import Any, Final
@@ -61,6 +62,9 @@ class MergeBlocked(Exception):
 
 class Merger(ABC):
     """Merges into one branch. Its methods also raise ``PermanentError`` or ``TransientError``."""
+
+    outdated_delay = timedelta()
+    """How long the provider needs to notice that a pull request is behind its base."""
 
     def __init__(self, forge: Forge, branch: str) -> None:
         self.forge, self.branch = forge, branch

@@ -5,6 +5,7 @@ Only a rejected merge tells which rule is unmet. Sources: ``CheckPullMergeable``
 ``MergePullRequest`` in ``routers/api/v1/repo/pull.go``.
 """
 
+from datetime import timedelta
 from fnmatch import fnmatchcase
 from typing import Any, Final
 from urllib.parse import quote
@@ -42,6 +43,9 @@ _CHECKING_OR_CONFLICT: Final = "if this lasts, someone with write access must re
 
 class GiteaMerger(Merger):
     """Uses the repository's default merge style where it can."""
+
+    # MergeBlockedByOutdatedBranch reads a count that a background task updates after a push.
+    outdated_delay = timedelta(seconds=10)
 
     def check_repository(self) -> None:
         self._read_styles()

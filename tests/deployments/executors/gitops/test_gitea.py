@@ -97,8 +97,9 @@ def test_owner_token_merges_only_under_the_protection(scenario):
         wait_for_message(request, "required checks (ci/*)")
         pass_check(repository.get_pull_request(1)["head"]["sha"])
         wait_for_message(request, "waits for a review")
-        repository.commit("rita")
         repository.review("rita", 1)
+        repository.commit("rita")  # for a moment, Gitea would still merge
+        wait_for_message(request, "has moved")
         wait_for_message(request, "was updated to the latest commit")
         wait_for_message(request, "required checks (ci/*)")
         assert not repository.get_pull_request(1)["merged"]
@@ -114,3 +115,25 @@ def test_owner_token_merges_only_under_the_protection(scenario):
             gitea.call("PATCH", api, has_pull_requests=True, **allowed)
             deployment = finish(scenario.request())
             assert deployment.state == "succeeded", (style, deployment.reason)
+
+
+def test_busy_branch_does_not_hold_the_merge(scenario):
+    with run_gitea() as gitea:
+        repository = GiteaRepository(gitea, "deploy", FILES)
+        repository.add_user("rita")
+        rule = {"rule_name": "main", "required_approvals": 1, "enable_push": True}
+        gitea.call("POST", f"{repository.api}/branch_protections", **rule)
+        fields = {"pull_requests": "gitea", "merge_pull_requests": True}
+        use_repository(scenario, f"{repository.url}.git", gitea.token, **fields)
+        request = scenario.request()
+        wait_for_message(request, "waits for a review")
+        repository.review("rita", 1)
+        repository.commit("rita")
+        wait_for_message(request, "has moved")
+
+        def commit_and_turn():
+            repository.commit("rita")
+            return turn(request).is_finished
+
+        wait_for(commit_and_turn, seconds=90, every=1)
+        assert request.deployments.get().state == "succeeded"
