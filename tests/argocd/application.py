@@ -70,8 +70,11 @@ class Application:
         commit = self.forge.repository.tip()
 
         def has_phase(operation: dict[str, Any]) -> bool:
+            # Argo CD can record an abbreviated targetRevision as it was written.
             revision = operation.get("syncResult", {}).get("revision")
-            return (operation.get("phase"), revision) == (phase, commit)
+            return (
+                operation.get("phase") == phase and bool(revision) and commit.startswith(revision)
+            )
 
         self.wait_for_operation(has_phase)
 
