@@ -867,8 +867,6 @@ def build_api_error(response: HttpResponse, url: str) -> CommandError:
     if not isinstance(problem, dict):
         problem = {}
     message = problem.get("detail") or f"{url} returned HTTP {response.status}."
-    if response.status == 404 and not problem.get("detail"):  # the API's own messages say this
-        message += " If it exists, this account does not have permission to view it."
     exit_codes = {401: EXIT_FORBIDDEN, 403: EXIT_FORBIDDEN, 404: EXIT_FORBIDDEN, 409: EXIT_FAILURE}
     return CommandError(exit_codes.get(response.status, EXIT_USAGE), message, problem)
 

@@ -77,6 +77,7 @@ class OtherServer(BaseHTTPRequestHandler):
         "/list/": (200, b"[1, 2]"),
         "/old/api/v1/projects/p/check/": (404, b'{"status": 404, "detail": "No such thing."}'),
         "/old/api/v1/projects/p/": (200, b'{"slug": "p"}'),
+        "/hidden/": (404, b'{"status": 404, "detail": "No such thing."}'),
     }
 
     def do_GET(self):
@@ -116,6 +117,7 @@ def other_server():
         (["status", "staging"], "/list", 3, "Unexpected error"),
         (["status", "staging"], "/broken", 3, "attempts. Last error"),
         (["check", "staging", "--version", "1"], "/old", 3, "does not support the check command"),
+        (["status", "staging"], "/hidden", 4, "No such thing.\n"),
     ],
 )
 def test_unexpected_response_never_exits_with_0(
