@@ -72,6 +72,7 @@ STATUS_STYLES: Final[dict[str, StatusStyle]] = {
     # Live state compared with the approved state.
     "as_approved": StatusStyle("good", "shield-check", "In sync"),
     "not_approved": StatusStyle("bad", "shield-x", "Not approved"),
+    "left_behind": StatusStyle("bad", "alert-octagon", "Incomplete deployment"),
     "astray": StatusStyle("bad", "shield-x", "Drift detected"),
     "sidecar": StatusStyle("neutral", "eye", "Allowed sidecar"),
     "other_version": StatusStyle("neutral", "clock", "Other version"),

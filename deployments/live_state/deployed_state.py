@@ -70,6 +70,8 @@ class UnknownDeploymentState:
     ended_at: datetime | None = None
     can_roll_back: bool = True
     """False if none of the artifacts has an earlier version."""
+    digests: frozenset[str] = frozenset()
+    """The digests that it may have added, including each platform's."""
 
     @property
     def sentence(self) -> str:
@@ -105,8 +107,6 @@ class DeployedState:
     """The quarantined digests among the deployed versions and the release."""
     in_progress: UnknownDeploymentState | None = None
     """The running deployment, if it changes any artifact."""
-    incoming_digests: frozenset[str] = frozenset()
-    """The digests that the running deployment adds, including each platform's."""
     is_partly_retired: bool = False
     """Whether an artifact of the latest release has been retired since."""
 

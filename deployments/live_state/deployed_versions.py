@@ -121,6 +121,10 @@ class _Item(NamedTuple):
     was_verified_by_job: bool
 
     @property
+    def digests(self) -> tuple[str, ...]:
+        return (self.digest, *self.platform_digests)
+
+    @property
     def was_verified(self) -> bool:
         return self.was_verified_by_sources is not None
 
@@ -171,13 +175,8 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
     deployed = {item.artifact for item in applied}
     doubts = _group_attempts(failed, deployed)
     in_progress = next(iter(_group_attempts(incoming, deployed)), None)
-    incoming_digests = frozenset(
-        digest for item in incoming for digest in (item.digest, *item.platform_digests)
-    )
     if not succeeded:
-        return DeployedState(
-            doubts=doubts, in_progress=in_progress, incoming_digests=incoming_digests
-        )
+        return DeployedState(doubts=doubts, in_progress=in_progress)
     newest = succeeded[0]
     latest = [item for item in succeeded if item.deployment == newest.deployment]
     uncertain = {item.artifact for item in (*failed, *incoming)}
@@ -201,7 +200,6 @@ def _build_state(items: Sequence[_Item]) -> DeployedState:
         not_applied=tuple(not_applied.values()),
         doubts=doubts,
         in_progress=in_progress,
-        incoming_digests=incoming_digests,
         barred=frozenset(of_release | (quarantined & {run.digest for run in runs.values()})),
         is_partly_retired=any(item.artifact not in runs for item in latest),
     )
@@ -225,6 +223,7 @@ def _group_attempts(
             is_running=own[0].outcome == AttemptOutcome.RUNNING,
             ended_at=own[0].finished_at,
             can_roll_back=any(item.artifact in deployed for item in own),
+            digests=frozenset(digest for item in own for digest in item.digests),
         )
         for number, own in by_request.items()
     )

@@ -12,7 +12,11 @@ from catalog.models import ArtifactKind, Environment
 from deployments.clients.autoscaling import AUTOSCALER_KIND
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.watching import CONFIG_MAP_KIND
-from deployments.live_state.deployed_state import DeployedArtifact, DeployedState
+from deployments.live_state.deployed_state import (
+    DeployedArtifact,
+    DeployedState,
+    UnknownDeploymentState,
+)
 from deployments.models import Snapshot, Target, Watcher
 from deployments.observation.location import NOT_WATCHED_MESSAGE, is_observed
 from deployments.observation.objects import ObservedImage, ReportedKind
@@ -134,15 +138,18 @@ class ImageComparison:
     image: ObservedImage
     running: DeployedArtifact | None
     """The deployed version with this digest, or None if the digest is not approved here."""
-    is_deploying: bool = False
+    attempt: UnknownDeploymentState | None = None
+    """The running or unsuccessful deployment that includes this digest."""
 
     @property
     def look(self) -> str:
         """The badge name in ``catalog.templatetags.status_styles``."""
         if not self.image.digest:
             return "unknown"
+        if self.running is None and self.attempt:
+            return "deploying" if self.attempt.is_running else "left_behind"
         if self.running is None:
-            return "deploying" if self.is_deploying else "not_approved"
+            return "not_approved"
         if self.running.report_only:
             return "report_only"
         if self.image.workload_kind == ReportedKind.ARTIFACT:
@@ -157,11 +164,16 @@ class ImageComparison:
 def compare_with_approved(live_state: LiveState, state: DeployedState) -> list[ImageComparison]:
     """Match each observed image with an approved version by digest."""
     return [
-        ImageComparison(
-            image, _find_approved_version(image, state), image.digest in state.incoming_digests
-        )
+        ImageComparison(image, _find_approved_version(image, state), _find_attempt(image, state))
         for image in live_state.images
     ]
+
+
+def _find_attempt(image: ObservedImage, state: DeployedState) -> UnknownDeploymentState | None:
+    for attempt in (state.in_progress, *state.doubts):
+        if attempt and image.digest in attempt.digests:
+            return attempt
+    return None
 
 
 def _find_approved_version(image: ObservedImage, state: DeployedState) -> DeployedArtifact | None:

@@ -121,7 +121,7 @@ def test_canary_is_stopped(scenario, api):
     wait_for(lambda: api.serves() == {good.uri})
 
 
-def test_only_the_running_deployments_images_are_shown_as_deploying(hung, api):
+def test_only_a_deployments_own_images_are_attributed_to_it(hung, api):
     digests = (hung.release.artifact_versions.get().digest, f"sha256:{'f' * 64}")
     live = LiveState(
         images=tuple(
@@ -137,7 +137,7 @@ def test_only_the_running_deployments_images_are_shown_as_deploying(hung, api):
     assert get_statuses() == ["deploying", "not_approved"]
     stop(hung)
     stop(hung, lost=True)
-    assert get_statuses() == ["not_approved", "not_approved"]
+    assert get_statuses() == ["left_behind", "not_approved"]
 
 
 def test_open_rollback_follows_the_executors_restore(deployed, hung, api, before):
