@@ -97,7 +97,7 @@ def run_argocd(kubectl: Callable[..., Any], kubeconfig: str, home: Path) -> Iter
         "ARGOCD_FAKE_IN_CLUSTER": "true",
         "ARGOCD_GPG_ENABLED": "false",
         # With a cache that lags, Argo CD takes the previous Job's result for that of a new hook
-        # with the same name (argoproj/argo-cd issue 10077).
+        # with the same name (argoproj/argo-cd issue 10077). test_hook_jobs.py sets up that state.
         "ARGOCD_CLUSTER_CACHE_BATCH_EVENTS_PROCESSING": "false",
     }
     port = free_port()

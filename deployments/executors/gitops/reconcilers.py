@@ -65,6 +65,7 @@ class SyncState:
         namespace: where it deploys to, unless an object names its own.
         is_local: whether it deploys to the cluster that it is in.
         server: the address of the cluster that it deploys to, if it has one.
+        hook_jobs: the Jobs that it ran as hooks when it applied ``applied``.
     """
 
     applied: Revision = Revision()
@@ -82,6 +83,7 @@ class SyncState:
     is_local: bool = False
     server: str = ""
     resources: Sequence[Resource] = ()
+    hook_jobs: Sequence[Resource] = ()
 
 
 @dataclass(frozen=True)
@@ -126,6 +128,14 @@ def _list_pinned_sources(live: dict[str, Any]) -> list[Source]:
         Source(*(get_text(source, key) for key in ("repoURL", "path", "targetRevision")))
         for source in sources
         if _HASH.fullmatch(get_text(source, "targetRevision")) and get_text(source, "path")
+    ]
+
+
+def _list_hook_jobs(sync_result: dict[str, Any]) -> list[Resource]:
+    return [
+        Resource("Job", get_text(item, "namespace"), get_text(item, "name"))
+        for item in get_list(sync_result, "resources")
+        if get_text(item, "hookType") and (item.get("group"), item.get("kind")) == ("batch", "Job")
     ]
 
 
@@ -189,6 +199,7 @@ def _parse_application(live: dict[str, Any]) -> SyncState:
             Resource(*(get_text(item, key) for key in Resource._fields))
             for item in get_list(status, "resources")
         ],
+        hook_jobs=_list_hook_jobs(last),
     )
 
 

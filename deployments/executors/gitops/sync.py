@@ -8,6 +8,7 @@ from deployments.executors.gitops.change import Change, Side
 from deployments.executors.gitops.config import Config
 from deployments.executors.gitops.declaration import Declaration, is_same_repository
 from deployments.executors.gitops.helm_object import HelmObject, find_declarations
+from deployments.executors.gitops.hook_jobs import confirm_hook_jobs
 from deployments.executors.gitops.placement import check_placement, deploys_to_target
 from deployments.executors.gitops.reconcilers import RECONCILERS, Revision, SyncState
 from deployments.executors.gitops.sources import describe_reconciler, read_reconciler
@@ -98,7 +99,8 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
             base = work.step(StepType.APPLY).record.get("base", commit)
             change.check_applied_overrides(base, applied)
         work.warn(step, "")
-        return f"{name} applied commit {applied[:12]}."
+        warning = "" if matched else confirm_hook_jobs(work, step, state.hook_jobs)
+        return f"{name} applied commit {applied[:12]}. {warning}".strip()
     problem = redact_values(_describe_obstacle(config, state, revisions, matched), values)
     progress = ""
     if not problem and _is_syncing(state):
