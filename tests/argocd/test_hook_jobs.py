@@ -45,8 +45,7 @@ def test_deleted_hook_job_does_not_hold_a_deployment(app):
 
 def test_hook_that_may_not_be_read_is_named_as_unconfirmed(app, tmp_path):
     request = start_with_misreported_hook(app, deadline="600")
-    rules = [rule for rule in read_role_rules("kubernetes.md") if rule["resources"] != ["jobs"]]
-    use_account(app.kubectl, tmp_path / "kubeconfig", app.name, rules)
+    use_account(app.kubectl, tmp_path / "kubeconfig", app.name, read_role_rules("kubernetes.md"))
     grant = ("-n", NAMESPACE, app.name)
     app.kubectl("create", "role", *grant, "--verb=get", "--resource=applications.argoproj.io")
     account = f"--serviceaccount={app.name}:gatehouse"
