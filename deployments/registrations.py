@@ -8,7 +8,12 @@ from catalog.derived.maintenance import DERIVED_TABLES
 from catalog.models import Environment
 from catalog.protection.overlaps import DESTINATION_SOURCE, DestinationSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
-from models_registry.sync.hooks import VERSION_ENVIRONMENTS, EnvironmentFinder
+from models_registry.hooks import (
+    VERSION_ENVIRONMENTS,
+    VERSIONS_IN_USE,
+    EnvironmentFinder,
+    VersionFinder,
+)
 from releases.contents.own_commits import RECORDED_COMMITS, RecordedCommitFinder
 from releases.context.exposure import RELEASE_VULNERABILITIES, VulnerabilityFinder
 from releases.hooks import (
@@ -95,6 +100,13 @@ def _load_version_environments() -> EnvironmentFinder:
     from deployments.runner.model_checks import find_deployed_versions
 
     return find_deployed_versions
+
+
+@VERSIONS_IN_USE.register
+def _load_versions_in_use() -> VersionFinder:
+    from deployments.runner.model_checks import find_versions_in_use
+
+    return find_versions_in_use
 
 
 @DESTINATION_SOURCE.register

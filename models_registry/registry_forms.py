@@ -1,28 +1,42 @@
 """The forms for a registry's settings, in which models are chosen from the registry's list."""
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
 from django import forms
 from django.template.loader import render_to_string
 from django.urls import reverse
 from django.utils.safestring import SafeString
 
+from catalog.errors import InvalidInput
 from catalog.models import Project
 from catalog.secrets.fields import CredentialField
 from catalog.secrets.pasted import PastedSecret
 from common.forms.lists import TextListField
 from common.http.url_fields import URLFormField
-from models_registry.actions.create_registry import validate_url
-from models_registry.clients.base import RegistryError
+from models_registry.actions.create_registry import (
+    RegistrySpec,
+    apply_registry_spec,
+    validate_address,
+)
+from models_registry.clients.base import PrivilegeReport, RegistryError
 from models_registry.clients.naming import build_exact_pattern, split_patterns
 from models_registry.clients.secrets import load_bound_credentials
-from models_registry.errors import InvalidRegistry
 from models_registry.forms import PLAIN_TEXT_ATTRS
 from models_registry.models import Registry
+from models_registry.models.managed_service import (
+    SERVICE_CREDENTIALS,
+    ManagedService,
+    identify_service,
+)
+from models_registry.models.registry import DEFAULT_WORKSPACE
 from models_registry.models.registry_kind import RegistryKind
 
-_CONNECTION_FIELDS = ("tracking_url", "workspace", "credentials")
+_CONNECTION_FIELDS = ("tracking_url", "endpoint_url", "workspace", "credentials")
+_SERVICE_REMARKS: Final[dict[str, str]] = {
+    ManagedService.DATABRICKS: "Moving an alias does not update a Databricks serving endpoint.",
+    ManagedService.SAGEMAKER: "Moving an alias does not update a SageMaker endpoint.",
+}
 
 
 class ModelList(forms.CheckboxSelectMultiple):
@@ -31,16 +45,42 @@ class ModelList(forms.CheckboxSelectMultiple):
     url = ""
     names: Sequence[str] = ()
     message = ""
+    service = ""
+    """The managed service that the entered address names."""
 
     def render(
         self, name: str, value: Any, attrs: dict[str, Any] | None = None, renderer: Any = None
     ) -> SafeString:
-        context = {"url": self.url, **self.get_list_context(value or ())}
+        context = self.get_list_context(value or ())
         return render_to_string("models_registry/model_list.html", context)
 
     def get_list_context(self, chosen: Sequence[str]) -> dict[str, Any]:
         names = dict.fromkeys([*chosen, *self.names])
-        return {"options": [(name, name in chosen) for name in names], "message": self.message}
+        context: dict[str, Any] = {
+            "url": self.url,
+            "options": [(name, name in chosen) for name in names],
+            "message": self.message,
+        }
+        if self.service:
+            context["service"] = ManagedService(self.service).label
+            context["service_text"] = (
+                f"As the credentials, enter {SERVICE_CREDENTIALS[self.service]}. "
+                f"{_SERVICE_REMARKS[self.service]} "
+                "This integration was tested only against a simulation."
+            )
+        return context
+
+
+class _AddressField(URLFormField):
+    """A URL or, where the kind has managed services, an ARN."""
+
+    takes_arn = False
+
+    def clean(self, value: Any) -> Any:
+        address = (value or "").strip()
+        if self.takes_arn and identify_service(address) == ManagedService.SAGEMAKER:
+            return address
+        return super().clean(value)
 
 
 class _PatternsField(TextListField):
@@ -59,16 +99,25 @@ class ModelListField(forms.MultipleChoiceField):
 
 
 class RegistryForm(forms.Form):
-    tracking_url = URLFormField(
+    tracking_url = _AddressField(
         max_length=500,
         assume_scheme="https",
         label="URL",
+        widget=forms.TextInput(attrs={**PLAIN_TEXT_ATTRS, "inputmode": "url"}),
+    )
+    endpoint_url = URLFormField(
+        required=False,
+        max_length=500,
+        assume_scheme="https",
+        label="Custom endpoint",
+        help_text="Only if you reach the service through a proxy or under another host name.",
+        widget=forms.URLInput(attrs={"placeholder": "https://"}),
     )
     workspace = forms.CharField(
         required=False,
         max_length=63,
         help_text="Only for a server with workspaces. Add one registry for each workspace.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
+        widget=forms.TextInput(attrs={**PLAIN_TEXT_ATTRS, "placeholder": DEFAULT_WORKSPACE}),
     )
     credentials = CredentialField(label="Credentials", purpose="model-registry", required=False)
     models = ModelListField(required=False, label="Models")
@@ -89,6 +138,7 @@ class RegistryForm(forms.Form):
         """Only for a user with ``manage_project``, because validation can contact the registry."""
         super().__init__(data, **options)
         self.project, self.product = project, product
+        self.service = self.unsupported = ""
         if product.lists_models:
             self._offer_models()
         else:
@@ -101,9 +151,30 @@ class RegistryForm(forms.Form):
             del self.fields["webhook_secret"]
         if not product.has_workspaces:
             del self.fields["workspace"]
+        if product.has_managed_services:
+            self._recognize_service()
+        else:
+            del self.fields["endpoint_url"]
+
+    def _recognize_service(self) -> None:
+        field = self.fields["tracking_url"]
+        field.takes_arn = True  # type: ignore[attr-defined]
+        source = self.data if self.is_bound else self.initial
+        address = source.get("tracking_url", "").strip()
+        self.service = identify_service(address) or identify_service(f"https://{address}")
+        self.fields["models"].widget.service = self.service
         # Some services have tracking URIs that are not URLs.
-        if message := product.describe_unsupported(self.data.get("tracking_url", "")):
-            self.fields["tracking_url"].error_messages["invalid"] = message
+        entered = Registry(tracking_url=address, service=self.service)
+        self.unsupported = self.product.describe_unsupported(entered)
+        if self.unsupported:
+            field.error_messages["invalid"] = self.unsupported
+
+    def clean_tracking_url(self) -> str:
+        """An existing registry may keep a URL that an earlier release accepted."""
+        url: str = self.cleaned_data["tracking_url"]
+        if self.unsupported and url != self.initial.get("tracking_url"):
+            raise forms.ValidationError(self.unsupported)
+        return url
 
     def _offer_models(self) -> None:
         """Show plain names as chosen models, and keep the other patterns in their field."""
@@ -118,32 +189,41 @@ class RegistryForm(forms.Form):
     def load_models(self) -> Sequence[str]:
         """Fill the list from the registry, and return its names. Call it after the fields are cleaned."""
         widget = self.fields["models"].widget
-        if any(name in self.errors for name in _CONNECTION_FIELDS):
+        if self.unsupported:
+            widget.message = self.unsupported
+            return []
+        if not self._can_connect():
             widget.message = "Enter the registry's URL and credentials to list its models."
             return []
         try:
-            widget.names = self._fetch_names()
-        except (InvalidRegistry, RegistryError) as error:
+            widget.names = self.product.list_model_names(*self._build_connection())
+        except (InvalidInput, RegistryError) as error:
             widget.message = f"Cannot list the models, so enter a name pattern. {error}"
             return []
         widget.message = "" if widget.names else "There are no models yet, so enter a name pattern."
         names: Sequence[str] = widget.names
         return names
 
-    def _fetch_names(self) -> list[str]:
+    def _can_connect(self) -> bool:
+        if any(name in self.errors for name in _CONNECTION_FIELDS):
+            return False
+        return bool(self.cleaned_data["credentials"] or not self.service)
+
+    def _build_connection(self) -> tuple[Registry, str]:
+        """Return an unsaved registry with the entered address, and its secret."""
         fields = self.cleaned_data
-        registry = Registry(
-            project=self.project,
-            kind=self.product.name,
-            tracking_url=fields["tracking_url"].rstrip("/"),
+        registry = Registry(project=self.project, kind=self.product.name)
+        spec = RegistrySpec(
+            tracking_url=fields["tracking_url"],
+            endpoint_url=fields.get("endpoint_url", ""),
             workspace=fields.get("workspace", ""),
         )
-        validate_url(registry.tracking_url)
+        apply_registry_spec(registry, spec)
+        validate_address(registry)
         if isinstance(fields["credentials"], PastedSecret):
-            return self.product.list_model_names(registry, fields["credentials"].value)
+            return registry, fields["credentials"].value
         registry.credentials = fields["credentials"]
-        secret = load_bound_credentials(registry)
-        return self.product.list_model_names(registry, secret)
+        return registry, load_bound_credentials(registry)
 
     def clean(self) -> dict[str, Any]:
         """Add the chosen models to the patterns. A registry's only model needs no choice."""
@@ -155,8 +235,7 @@ class RegistryForm(forms.Form):
             chosen = self.load_models()
             if len(chosen) != 1:
                 raise forms.ValidationError({"models": "Choose a model, or enter a name pattern."})
-        patterns = [*map(build_exact_pattern, chosen), fields["name_pattern"]]
-        return fields | {"name_pattern": ", ".join(filter(None, patterns))}
+        return fields | {"name_pattern": _join_patterns(chosen, fields["name_pattern"])}
 
 
 class ModelListForm(RegistryForm):
@@ -171,7 +250,20 @@ class ModelListForm(RegistryForm):
         if len(names) == 1 and not (chosen or self.cleaned_data.get("name_pattern")):
             chosen = names
         widget: ModelList = self.fields["models"].widget
-        return widget.get_list_context(chosen)
+        context = widget.get_list_context(chosen)
+        if "test_connection" in self.data and self.service and self._can_connect():
+            context["report"] = self._check_privileges(chosen)
+        return context
+
+    def _check_privileges(self, chosen: Sequence[str]) -> PrivilegeReport:
+        patterns = _join_patterns(chosen, self.cleaned_data.get("name_pattern", ""))
+        try:
+            registry, secret = self._build_connection()
+            registry.name_pattern = patterns or "*"
+            report: PrivilegeReport = self.product.check_privileges(registry, secret)
+        except (InvalidInput, RegistryError) as error:
+            return PrivilegeReport([str(error)])
+        return report
 
 
 class NewRegistryForm(RegistryForm):
@@ -182,3 +274,7 @@ class NewRegistryForm(RegistryForm):
     )
 
     field_order = ("name",)
+
+
+def _join_patterns(names: Sequence[str], patterns: str) -> str:
+    return ", ".join(filter(None, [*map(build_exact_pattern, names), patterns]))

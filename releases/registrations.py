@@ -3,8 +3,8 @@
 from catalog.accounts.in_progress import UNFINISHED_WORK, UnfinishedWorkFinder
 from catalog.protection.rules import RULE_SOURCE, RuleSource
 from models_registry.display.sections import VERSION_SECTIONS, SectionProvider
+from models_registry.hooks import MODEL_CARDS, CardPreparer
 from models_registry.inventory.hooks import VALIDATOR_RULES, ValidatorRules
-from models_registry.sync.hooks import MODEL_CARDS, CardPreparer
 from releases.contents.deployed_versions import DEPLOYED_VERSIONS, DeployedVersionsProvider
 from releases.hooks import VALID_CARD_REVIEWS, ReviewFinder
 

@@ -99,8 +99,7 @@ def _record_downloads() -> Iterator[list[int]]:
         if response.request.method == "GET" and DOWNLOAD_PATH in response.url:
             sizes.append(int(response.headers["Content-Length"]))
 
-    client: Any = transport
-    session = client.request_utils._get_request_session(**client._NO_RETRY_OPTIONS)  # noqa: SLF001 -- no public way to it
+    session = transport.get_session(os.getpid())
     session.hooks["response"].append(record)
     try:
         yield sizes

@@ -1,5 +1,6 @@
 """Access tokens from the OAuth client credentials grant (RFC 6749, 4.4)."""
 
+import base64
 import json
 import re
 import time
@@ -22,6 +23,10 @@ _tokens: dict["OAuthClient", tuple[str, float]] = {}
 class TokenUnavailable(Exception):
     """No access token could be obtained. The message contains no secret."""
 
+    def __init__(self, message: str, *, is_transient: bool) -> None:
+        super().__init__(message)
+        self.is_transient = is_transient
+
 
 @dataclass(frozen=True, kw_only=True)
 class OAuthClient:
@@ -29,6 +34,8 @@ class OAuthClient:
 
     Attributes:
         advice: what to check if the token endpoint rejects the client.
+        uses_basic: whether the credentials are sent with HTTP Basic instead of in the body.
+        ca_file: a PEM file of trusted CAs, or empty for the default CAs.
     """
 
     token_url: str
@@ -36,6 +43,8 @@ class OAuthClient:
     client_secret: str = field(repr=False)
     scope: str = ""
     advice: str
+    uses_basic: bool = False
+    ca_file: str = ""
 
     def get_access_token(self) -> str:
         """Return the cached token, or request a new one if it is about to expire.
@@ -54,21 +63,24 @@ class OAuthClient:
         _tokens.pop(self, None)
 
     def _request_token(self) -> tuple[str, float]:
-        form = {
-            "grant_type": "client_credentials",
-            "client_id": self.client_id,
-            "client_secret": self.client_secret,
-            "scope": self.scope,
-        }
-        body = urlencode({name: value for name, value in form.items() if value}).encode()
+        form = {"grant_type": "client_credentials", "scope": self.scope}
         headers = {
             "Content-Type": "application/x-www-form-urlencoded",
             "Accept": "application/json",
         }
+        if self.uses_basic:
+            pair = base64.b64encode(f"{self.client_id}:{self.client_secret}".encode()).decode()
+            headers["Authorization"] = f"Basic {pair}"
+        else:
+            form |= {"client_id": self.client_id, "client_secret": self.client_secret}
+        body = urlencode({name: value for name, value in form.items() if value}).encode()
         try:
-            response = guard.post(self.token_url, body, headers)
+            response = guard.send("POST", self.token_url, body, headers, ca_file=self.ca_file)
         except guard.OutboundRequestError as error:
-            raise TokenUnavailable(f"Cannot get an OAuth token. {error.message}") from error
+            raise TokenUnavailable(
+                f"Cannot get an OAuth token. {error.message}",
+                is_transient=isinstance(error, guard.OutboundHostUnavailable),
+            ) from error
         with suppress(ValueError, LookupError, TypeError):
             grant = json.loads(response.content)
             token = grant["access_token"]
@@ -78,5 +90,7 @@ class OAuthClient:
         code = _ERROR_CODE.search(response.text)
         raise TokenUnavailable(
             f"The OAuth token endpoint returned HTTP {response.status}{f' ({code[1]})' if code else ''} "
-            f"and no token. {self.advice}"
+            f"and no token. {self.advice}",
+            is_transient=response.status == HTTPStatus.TOO_MANY_REQUESTS
+            or response.status >= HTTPStatus.INTERNAL_SERVER_ERROR,
         )

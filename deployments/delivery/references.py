@@ -10,6 +10,7 @@ from deployments.models import ModelBinding, ReferenceForm, Target
 from deployments.models.target import find_target
 from deployments.target_errors import PermanentError
 from models_registry.models import ModelVersion, RegisteredModel
+from models_registry.models.managed_service import ManagedService
 from models_registry.models.registry_kind import DEFAULT_KIND
 from releases.state_history.reader import find_deployed_models
 
@@ -53,9 +54,14 @@ def build_reference(version: ArtifactVersion, form: str = ReferenceForm.REGISTRY
     if form == ReferenceForm.VERSION:
         return version.version
     imported = ModelVersion.objects.filter(artifact_version=version)
-    kind, name, number, location = imported.values_list(
-        "model__registry__kind", "model__name", "number", "download_uri"
-    ).first() or ("", "", 0, "")
+    kind, service, name, number, location = imported.values_list(
+        "model__registry__kind", "model__registry__service", "model__name", "number", "download_uri"
+    ).first() or ("", "", "", 0, "")
+    if form == ReferenceForm.STORAGE and service == ManagedService.DATABRICKS:
+        raise PermanentError(
+            f"Cannot write the storage location of {version}, because Unity Catalog serves its files "
+            "only with temporary credentials. Bind its registry URI or its version number."
+        )
     reference = location or version.uri
     if form == ReferenceForm.REGISTRY and kind == DEFAULT_KIND:
         reference = f"{SCHEMES[version.artifact.kind]}:/{name}/{number}"
@@ -69,8 +75,12 @@ def build_reference(version: ArtifactVersion, form: str = ReferenceForm.REGISTRY
 
 def resolve_alias(artifact: Artifact, alias: str) -> str:
     """Return the label of the version that the alias pointed to at the last sync, if any."""
-    aliases = RegisteredModel.objects.filter(artifact=artifact).values_list("aliases", flat=True)
-    return str((aliases.first() or {}).get(alias, ""))
+    model = RegisteredModel.objects.filter(artifact=artifact).select_related("registry").first()
+    if model is None:
+        return ""
+    if model.registry.service == ManagedService.DATABRICKS:
+        alias = alias.lower()  # it loads @Champion as @champion
+    return str(model.aliases.get(alias, ""))
 
 
 def is_fixed_reference(uri: str) -> bool:

@@ -7,6 +7,7 @@ and the environment gives it up if it has no need for it, or if another project 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from typing import Final
 
 from audit.recording.record import record
 from catalog.db.locking import lock_row
@@ -24,6 +25,8 @@ from models_registry.sync.aliases import (
 )
 from models_registry.sync.shared_aliases import ALIAS_DESTINATION
 
+_CLAIMED_BY: Final = "claimed by"
+
 
 def find_alias_uses(
     environments: Sequence[Environment],
@@ -40,19 +43,28 @@ def find_alias_uses(
             aliases[alias] = frozenset()
         if has_lost_champion(environment, siblings):
             # Its clients may still load it. The label keeps two such claims from overlapping.
-            aliases[CHAMPION_ALIAS] = frozenset([("claimed by", str(environment.pk))])
+            aliases[CHAMPION_ALIAS] = frozenset([(_CLAIMED_BY, str(environment.pk))])
         for alias, labels in aliases.items():
             identity = f"alias {alias} {environment.project_id}"
             own = Destination(identity, f"{ALIAS_DESTINATION} {alias}", labels=labels)
             yield environment, own
-            for location, names in models[environment.pk]:
-                shared = replace(own, identity=f"alias {alias} at {location}", names=names)
-                yield environment, shared
+            for registry, names in models[environment.pk]:
+                yield environment, _locate(own, alias, registry, names)
+
+
+def _locate(own: Destination, alias: str, registry: Registry, names: frozenset[str]) -> Destination:
+    """Without the label, an unknown metastore overlaps every other one."""
+    labels = own.labels
+    if registry.metastore_id:
+        labels |= {("metastore", registry.metastore_id)}
+    return replace(
+        own, identity=f"alias {alias} at {registry.location}", names=names, labels=labels
+    )
 
 
 def _find_models(
     environments: Sequence[Environment],
-) -> dict[int, list[tuple[str, frozenset[str]]]]:
+) -> dict[int, list[tuple[Registry, frozenset[str]]]]:
     """Return each environment's registries, with the models that they select or whose alias it moved."""
     projects = {environment.project_id for environment in environments}
     moved = defaultdict(set)
@@ -67,7 +79,7 @@ def _find_models(
     return {
         environment.pk: [
             (
-                row.location,
+                row,
                 frozenset({*split_patterns(row.model_patterns), *moved[environment.pk, row.pk]}),
             )
             for row in registries[environment.project_id]
@@ -119,7 +131,7 @@ def _find_contests(project_ids: Collection[int]) -> list[tuple[Environment, Envi
     pairs = (
         (environment, other)
         for environment, ours in uses
-        if environment.project_id in project_ids and not ours.labels
+        if environment.project_id in project_ids and _CLAIMED_BY not in dict(ours.labels)
         for other, theirs in uses
         if other.project_id != environment.project_id and ours.overlaps(theirs)
     )

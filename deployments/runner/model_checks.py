@@ -5,12 +5,13 @@ import time
 from collections import defaultdict
 from typing import Final
 
-from catalog.models import Environment
+from catalog.models import ArtifactVersion, Environment
 from catalog.workers.enqueue import enqueue_task
 from common.cache_lock import try_lock
 from deployments.live_state.deployed_versions import get_deployed_states
 from models_registry.integrity import check_version
 from models_registry.models import ModelVersion, Registry
+from releases.states import OPEN_STATES
 
 CHECK_MODELS_TASK: Final = "deployments.check_deployed_models"
 _BATCH_SECONDS: Final = 50
@@ -51,6 +52,16 @@ def check_deployed_models(registry_id: int, *, ends_at: float = math.inf) -> int
             break
         checked += check_version(pk, deployed_to=deployed[artifact_version_id])
     return checked
+
+
+def find_versions_in_use(project_id: int) -> set[int]:
+    """Return the IDs of the project's artifact versions that are deployed or in an open request."""
+    environments = Environment.objects.in_use().filter(project=project_id).select_related("project")
+    requested = ArtifactVersion.objects.filter(
+        releases__change_requests__project=project_id,
+        releases__change_requests__state__in=OPEN_STATES,
+    )
+    return {*find_deployed_versions(list(environments)), *requested.values_list("pk", flat=True)}
 
 
 def find_deployed_versions(environments: list[Environment]) -> dict[int, list[Environment]]:

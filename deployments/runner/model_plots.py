@@ -8,12 +8,16 @@ from deployments.actions.record_model_plots import record_model_plots
 from models_registry.clients.base import PlotSource, RegistryError
 from models_registry.clients.connection import connect
 from models_registry.models import ModelVersion
+from models_registry.models.managed_service import ManagedService
 from models_registry.sync.plots import PlotDownload, download_plots
 from models_registry.sync.queue import enqueue_plot_import
 from releases.errors import EvidenceStorageError
 
 _BATCH_SECONDS: Final = 20
 _LOCK_SECONDS: Final = 120
+_NO_DATABRICKS_PLOTS: Final = (
+    "Gatehouse does not import plots from Databricks. Look at them in the run."
+)
 
 
 def enqueue_plot_imports() -> None:
@@ -38,6 +42,9 @@ def import_due_plots(registry_id: int) -> None:
 
 
 def _import(version: ModelVersion) -> None:
+    if version.model.registry.service == ManagedService.DATABRICKS:
+        record_model_plots(version, PlotDownload(remarks=[_NO_DATABRICKS_PLOTS]))
+        return
     try:
         client = connect(version.model.registry)
         found = (

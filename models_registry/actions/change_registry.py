@@ -1,5 +1,7 @@
 """Update a model registry's settings."""
 
+from typing import Final
+
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -27,6 +29,8 @@ from models_registry.sync.queue import enqueue_registry_sync
 from models_registry.sync.shared_aliases import cancel_alias_sharing
 from models_registry.sync.status_tags import retry_status_tags
 
+_COMPARED_FIELDS: Final = (*REGISTRY_SETTINGS, "service")
+
 
 @governed(Safeguard.SECOND_PERSON)
 @reviewed_action("change_registry")
@@ -42,10 +46,10 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     registry = lock_row(registry)
     registry.project = project
     require_permission(Permission.MANAGE_PROJECT, by, project)
-    before = {name: getattr(registry, name) for name in REGISTRY_SETTINGS}
+    before = {name: getattr(registry, name) for name in _COMPARED_FIELDS}
     old_refs = get_registry_secret_refs(registry)
     old_patterns = registry.model_patterns
-    old_location = (registry.tracking_url, registry.effective_workspace)
+    old_address = _get_address(registry)
     apply_registry_spec(registry, spec)
     if registry.tracking_url != before["tracking_url"]:
         require_supported_server(registry)
@@ -61,9 +65,9 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
         if ref != old_refs[field]:
             bind_secret(ref, field=field, by=by)
     destinations = DestinationCheck(project.pk)
-    registry.save(update_fields=REGISTRY_SETTINGS)
+    registry.save(update_fields=[*_COMPARED_FIELDS, "metastore_id"])
     # The registry's model checks can block deployments, and an alias target deploys to it.
-    is_moved = (registry.tracking_url, registry.effective_workspace) != old_location
+    is_moved = _get_address(registry) != old_address
     is_weakened = is_moved or ("is_active" in changed and not registry.is_active)
     # The launcher, as the system user, gives the demo's registry a new port at each start.
     needs_review = is_weakened and by.kind != UserKind.SYSTEM
@@ -71,7 +75,7 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     destinations.review(
         summary=f"Change the model registry {registry.name}",
         before=before,
-        after={name: getattr(registry, name) for name in REGISTRY_SETTINGS},
+        after={name: getattr(registry, name) for name in _COMPARED_FIELDS},
         project=project,
         environments=project.environments.protected() if needs_review else unfollowing,
         by=by,
@@ -94,6 +98,11 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     )
     enqueue_registry_sync(registry.pk)
     return registry
+
+
+def _get_address(registry: Registry) -> tuple[str, ...]:
+    url, endpoint = registry.tracking_url, registry.endpoint_url
+    return url, endpoint, registry.service, registry.effective_workspace
 
 
 def _mark_deselected(registry: Registry) -> None:

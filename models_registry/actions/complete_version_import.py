@@ -4,6 +4,7 @@ from datetime import timedelta
 
 from django.conf import settings
 from django.db import transaction
+from django.db.models import Q
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -13,7 +14,9 @@ from common.leases import Lease
 from common.retries import backoff
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteMeasurements, RemoteRun
+from models_registry.hooks import MODEL_CARDS
 from models_registry.models import DigestBasis, Intake, ModelVersion
+from models_registry.models.managed_service import ManagedService
 from models_registry.models.problems import VersionProblem
 from models_registry.models.registry_kind import DEFAULT_KIND
 from models_registry.models.version import MODELS_SCHEME
@@ -25,7 +28,6 @@ from models_registry.sync.digests import (
     parse_flavors,
     parse_model_signature,
 )
-from models_registry.sync.hooks import MODEL_CARDS
 from models_registry.sync.metric_updates import NEWEST_VERSIONS, SOURCE_GONE
 from models_registry.sync.plots import schedule_plot_import
 from models_registry.sync.registration import register_imported_version
@@ -166,11 +168,16 @@ def _find_digest_of_copy(row: ModelVersion) -> str | None:
         model__registry__project=row.model.registry.project_id,
         model__registry__tracking_url=row.model.registry.tracking_url,
         digest_basis=DigestBasis.RECORD,
-        download_uri=row.download_uri,
         run_id=row.run_id,
     )
-    if not row.source.startswith(MODELS_SCHEME):
-        same = same.filter(source=f"{MODELS_SCHEME}{row.model.name}/{row.number}")
+    is_copy = Q(source=f"{MODELS_SCHEME}{row.model.name}/{row.number}")
+    has_same_files = Q(download_uri=row.download_uri)
+    if row.model.registry.service == ManagedService.DATABRICKS:  # each version has its own URI
+        same = same.filter(is_copy | Q(download_uri=row.source))
+    elif row.source.startswith(MODELS_SCHEME):
+        same = same.filter(has_same_files)
+    else:
+        same = same.filter(is_copy, has_same_files)
     return same.order_by("-pk").values_list("artifact_version__digest", flat=True).first()
 
 

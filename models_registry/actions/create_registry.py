@@ -24,6 +24,11 @@ from models_registry.clients.naming import split_patterns
 from models_registry.clients.secrets import get_registry_secret_refs
 from models_registry.errors import InvalidRegistry
 from models_registry.models import Registry, Sync
+from models_registry.models.managed_service import (
+    ManagedService,
+    identify_service,
+    remove_workspace_page,
+)
 from models_registry.models.registry_kind import DEFAULT_KIND, get_registry_kinds
 from models_registry.sync.queue import enqueue_registry_sync
 from models_registry.sync.shared_aliases import cancel_alias_sharing
@@ -37,7 +42,8 @@ class RegistrySpec:
     """Settings of a model registry.
 
     Attributes:
-        tracking_url: URL of the registry.
+        tracking_url: URL of the registry, or the ARN of a SageMaker MLflow server.
+        endpoint_url: Where to reach a managed service, if not at its public address.
         workspace: The MLflow workspace, if the server has workspaces.
         name_pattern: Comma-separated glob patterns that select the project's models.
         credentials: Name of the file with a token or ``user:password``. Must be the project slug or
@@ -46,6 +52,7 @@ class RegistrySpec:
     """
 
     tracking_url: str
+    endpoint_url: str = ""
     workspace: str = ""
     name_pattern: str = "*"
     credentials: str = ""
@@ -95,7 +102,7 @@ def create_registry(
         ModelEvent.REGISTRY_CREATED,
         subject=registry,
         by=by,
-        host=check_url(registry.tracking_url),
+        host=check_url(registry.server_url),
         workspace=registry.workspace,
         pattern=registry.name_pattern,
         credentials=registry.credentials,
@@ -107,7 +114,7 @@ def create_registry(
 
 def apply_registry_spec(registry: Registry, spec: RegistrySpec) -> None:
     """Copy the settings to the registry without saving it."""
-    registry.tracking_url = spec.tracking_url.rstrip("/")
+    _apply_address(registry, spec.tracking_url.rstrip("/"), spec.endpoint_url.rstrip("/"))
     registry.name_pattern = ", ".join(split_patterns(spec.name_pattern)) or spec.name_pattern
     registry.workspace = spec.workspace
     registry.credentials = spec.credentials
@@ -115,9 +122,22 @@ def apply_registry_spec(registry: Registry, spec: RegistrySpec) -> None:
     registry.is_active = spec.is_active
 
 
+def _apply_address(registry: Registry, address: str, endpoint_url: str) -> None:
+    """0.6.0 read a Databricks URL as an open source server. Models that it imported stay there."""
+    before = (registry.tracking_url, registry.endpoint_url)
+    is_same_server = bool(registry.pk) and address == registry.tracking_url
+    keeps_service = is_same_server and not registry.service and registry.models.exists()
+    if registry.product.has_managed_services and not keeps_service:
+        registry.service = identify_service(address)
+        address = remove_workspace_page(address)
+    registry.tracking_url, registry.endpoint_url = address, endpoint_url
+    if before != (address, endpoint_url):
+        registry.metastore_id = ""
+
+
 def require_supported_server(registry: Registry) -> None:
     """Name the service behind a URI that is not a URL. URLs stay valid, and the sync names their service."""
-    message = registry.product.describe_unsupported(registry.tracking_url)
+    message = registry.product.describe_unsupported(registry)
     if message and not registry.tracking_url.lower().startswith(("http://", "https://")):
         raise InvalidRegistry.for_field("tracking_url", message)
 
@@ -128,15 +148,9 @@ def validate_registry(registry: Registry, *extra_fields: str) -> None:
     Raises:
         InvalidRegistry, InvalidInput: A field is invalid.
     """
-    validate_url(registry.tracking_url)
+    validate_address(registry)
     check_fields(
-        registry,
-        *extra_fields,
-        "tracking_url",
-        "workspace",
-        "name_pattern",
-        "credentials",
-        "webhook_secret",
+        registry, *extra_fields, "workspace", "name_pattern", "credentials", "webhook_secret"
     )
     if not 1 <= len(split_patterns(registry.name_pattern)) <= MAX_PATTERNS:
         raise InvalidRegistry.for_field(
@@ -167,15 +181,30 @@ def _validate_for_product(registry: Registry) -> None:
         )
 
 
-def validate_url(url: str) -> None:
-    """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
+def validate_address(registry: Registry) -> None:
+    """Validate the URLs without a DNS lookup. Workers check the resolved address on every call."""
+    if registry.service != ManagedService.SAGEMAKER:
+        _validate_url(registry, "tracking_url")
+    if not registry.endpoint_url:
+        return
+    if not registry.service:
+        raise InvalidRegistry.for_field(
+            "endpoint_url",
+            "Only Databricks and SageMaker MLflow have a custom endpoint. Leave this field empty.",
+        )
+    _validate_url(registry, "endpoint_url")
+
+
+def _validate_url(registry: Registry, field: str) -> None:
+    url = getattr(registry, field)
     try:
         host = check_url(url)
         reject_metadata_ip(host)
     except OutboundRequestBlocked as error:
-        raise InvalidRegistry.for_field("tracking_url", error.message) from error
+        raise InvalidRegistry.for_field(field, error.message) from error
     if urlsplit(url).query:
-        raise InvalidRegistry.for_field("tracking_url", "Enter the URL without a query string.")
+        raise InvalidRegistry.for_field(field, "Enter the URL without a query string.")
+    check_fields(registry, field)
 
 
 def _check_secret(registry: Registry, field: str) -> None:

@@ -11,6 +11,7 @@ from catalog.protection.review import reviewed_action
 from common.governance import Safeguard, governed
 from models_registry.audit_events import ModelEvent
 from models_registry.models import AliasOrder, EnvironmentAlias
+from models_registry.sync.alias_targets import describe_unusable_alias
 from models_registry.sync.aliases import (
     get_alias_target_id,
     get_environment_alias,
@@ -50,6 +51,8 @@ def set_environment_alias(environment: Environment, alias: str, *, by: User) -> 
         raise InvalidState(
             f"{environment} is deployed by moving its alias. Change the alias in its deployment target."
         )
+    if error := describe_unusable_alias(environment, alias):
+        raise InvalidInput.for_field("alias", error)
     lock_aliases(environment)
     if alias and (error := describe_shared_alias(environment, alias, mirrored=True)):
         raise InvalidInput.for_field("alias", error)

@@ -10,7 +10,7 @@ from audit.integrity.restores import get_restore_blocker
 from common.leases import Lease
 from common.retries import backoff
 from models_registry.clients.base import RegistryError, RegistryRejected
-from models_registry.models import StatusTagSync
+from models_registry.models import ModelVersion, StatusTagSync
 
 LEASE_DURATION: Final = timedelta(minutes=5)
 MAX_BACKOFF_SECONDS: Final = 300
@@ -34,6 +34,12 @@ def claim_status_tags(model_id: int) -> StatusTagSync | None:
 def renew_status_tags(row: StatusTagSync) -> None:
     """Renew the lease, or raise ``LeaseLost``."""
     _lease(row).renew()
+
+
+@transaction.atomic(durable=True)
+def mark_tags_written(version: ModelVersion) -> None:
+    """Have the next sync read the version's tags, even from a registry whose lists have none."""
+    ModelVersion.objects.filter(pk=version.pk).update(fingerprint="")
 
 
 @transaction.atomic(durable=True)

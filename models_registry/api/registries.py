@@ -46,6 +46,10 @@ class RegistrySerializer(serializers.Serializer[Any]):
     name = serializers.CharField()
     kind = serializers.CharField()
     tracking_url = serializers.CharField()
+    service = serializers.CharField(
+        help_text="`databricks` or `sagemaker` if the URL names that MLflow service, or else empty."
+    )
+    endpoint_url = serializers.CharField()
     workspace = serializers.CharField()
     name_pattern = serializers.CharField()
     credentials = serializers.CharField()
@@ -66,6 +70,12 @@ class RegistryChangeSerializer(StrictSerializer):
     """The editable fields of a registry."""
 
     tracking_url = StrictCharField(max_length=500, required=False)
+    endpoint_url = StrictCharField(
+        max_length=500,
+        required=False,
+        allow_blank=True,
+        help_text="Where to reach Databricks or SageMaker MLflow, if not at its public address.",
+    )
     workspace = StrictCharField(
         max_length=63,
         required=False,
@@ -87,7 +97,9 @@ class NewRegistrySerializer(RegistryChangeSerializer):
         default=DEFAULT_KIND,
         help_text=f"One of: {', '.join(get_registry_kinds())}. Cannot be changed later.",
     )
-    tracking_url = StrictCharField(max_length=500)
+    tracking_url = StrictCharField(
+        max_length=500, help_text="The registry's URL, or the ARN of a SageMaker MLflow server."
+    )
 
 
 class RegistryFilter(filters.FilterSet):

@@ -39,6 +39,10 @@ class RegistryRejected(RegistryError):
     """A permanent failure, such as wrong credentials, a blocked address or an unsupported endpoint."""
 
 
+class CredentialsRejected(RegistryRejected):
+    """The registry rejected the account itself, which says nothing about the requested object."""
+
+
 class RegistryObjectNotVisible(RegistryRejected):
     """An object is missing or hidden from the account. Registries may not distinguish the two."""
 
@@ -247,6 +251,16 @@ class MeasurementSource(Protocol):
 
 
 @runtime_checkable
+class VersionMeasurementSource(Protocol):
+    """A client whose registry also shows a model's values to an account that cannot read its run."""
+
+    def version_measurements(
+        self, name: str, number: int, model_id: str
+    ) -> RemoteMeasurements | None:
+        """Return the values of the version, or None if it is gone or is not that logged model."""
+
+
+@runtime_checkable
 class PlotSource(Protocol):
     """A client whose registry keeps the plots of evaluations."""
 
@@ -304,6 +318,34 @@ class SyncPacer(Protocol):
 
     def get_sync_delay(self) -> float:
         """Return the seconds until the requests that this client sent can be repeated."""
+
+
+@dataclass
+class PrivilegeReport:
+    """The result of a connection test. Each entry is a sentence.
+
+    Attributes:
+        missing: What the account needs to import models and move aliases.
+        remarks: What it needs only for metrics, files or tags, and what could not be tested.
+    """
+
+    missing: list[str] = field(default_factory=list)
+    remarks: list[str] = field(default_factory=list)
+
+
+@runtime_checkable
+class PrivilegeChecker(Protocol):
+    """A client that can test its account's privileges without changing anything."""
+
+    def check_privileges(self) -> PrivilegeReport: ...
+
+
+@runtime_checkable
+class MetastoreReader(Protocol):
+    """A client whose models are in a store that several servers can share."""
+
+    def fetch_metastore_id(self) -> str:
+        """Return the store's ID, or an empty string if the server does not tell."""
 
 
 @runtime_checkable

@@ -14,7 +14,7 @@ def get_registry_secret_refs(registry: Registry) -> dict[str, SecretRef]:
     """Return a registry's secrets by field name."""
     source, project_id = SecretSource.MLFLOW, registry.project_id
     return {
-        "credentials": SecretRef(source, registry.credentials, project_id, registry.tracking_url),
+        "credentials": SecretRef(source, registry.credentials, project_id, registry.server_url),
         "webhook_secret": SecretRef(source, registry.webhook_secret, project_id),
     }
 

@@ -12,6 +12,7 @@ from catalog.models import Project
 from common.http.addresses import normalize_url
 from common.http.url_fields import URLField
 from common.leases import build_unleased_filter
+from models_registry.models.managed_service import ManagedService, parse_server_arn
 from models_registry.models.registry_kind import DEFAULT_KIND, RegistryKind, get_registry_kinds
 
 if TYPE_CHECKING:
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 DEFAULT_WORKSPACE = "default"
 REGISTRY_SETTINGS = (
     "tracking_url",
+    "endpoint_url",
     "workspace",
     "name_pattern",
     "credentials",
@@ -65,7 +67,15 @@ class Registry(models.Model):
     kind = models.CharField(max_length=40, default=DEFAULT_KIND, db_default=DEFAULT_KIND)
     """The name of a ``RegistryKind``. Never changes."""
     tracking_url = URLField(max_length=500)
-    """The registry's URL, such as ``https://mlflow.example``. May include a path."""
+    """The registry's URL, such as ``https://mlflow.example``. May include a path. Or a SageMaker ARN."""
+    service = models.CharField(
+        max_length=20, choices=ManagedService, blank=True, default="", db_default=""
+    )
+    """The managed MLflow service that ``tracking_url`` names. Empty for any other registry."""
+    endpoint_url = URLField(max_length=500, blank=True, default="", db_default="")
+    """Where requests to a managed service are sent instead of its public address."""
+    metastore_id = models.CharField(max_length=100, blank=True, default="", db_default="")
+    """The Unity Catalog metastore, which several workspaces can share. Empty until a sync reads it."""
     workspace = models.CharField(
         max_length=63, blank=True, default="", db_default="", validators=[REGISTRY_NAME_VALIDATOR]
     )
@@ -109,10 +119,27 @@ class Registry(models.Model):
 
     @property
     def location(self) -> str:
-        """The server and workspace, which are equal for registries that share their models."""
+        """Equal for registries that may share their models. ``metastore_id`` narrows it."""
+        if self.service == ManagedService.DATABRICKS:
+            return "Unity Catalog"
+        if self.service == ManagedService.SAGEMAKER:
+            return self.tracking_url.lower()
         address = normalize_url(self.tracking_url)
         is_default = self.effective_workspace == DEFAULT_WORKSPACE
         return address if is_default else f"{address} in {self.workspace}"
+
+    @property
+    def server_url(self) -> str:
+        """The URL that requests, and so the credentials, are sent to."""
+        if self.endpoint_url:
+            return self.endpoint_url
+        server = parse_server_arn(self.tracking_url)
+        return server.url if server else self.tracking_url
+
+    def shares_models_with(self, other: "Registry") -> bool:
+        """Return whether a name means the same model in both. An unknown metastore may be any."""
+        metastores = {self.metastore_id, other.metastore_id} - {""}
+        return self.location == other.location and len(metastores) <= 1
 
     @property
     def model_patterns(self) -> str:

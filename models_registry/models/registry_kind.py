@@ -41,11 +41,13 @@ class RegistryKind(ABC):
     """Whether it verifies ``RemoteVersion.registered_by``. With ``trained_by``, that is a shared role."""
     has_webhooks: ClassVar[bool] = False
     has_workspaces: ClassVar[bool] = False
+    has_managed_services: ClassVar[bool] = False
+    """Whether a registry of this kind can be on a ``ManagedService``."""
     lists_models: ClassVar[bool] = False
     """Whether it implements ``list_model_names``."""
 
-    def describe_unsupported(self, url: str) -> str:
-        """Return a message if the URL is that of an unsupported service. Makes no network calls."""
+    def describe_unsupported(self, registry: "Registry") -> str:
+        """Return a message if the registry is on an unsupported service. Makes no network calls."""
         return ""
 
     def build_run_url(self, registry: "Registry", experiment_id: str, run_id: str) -> str:
@@ -69,6 +71,10 @@ class RegistryKind(ABC):
         Raises:
             RegistryError: The registry cannot be read.
         """
+        raise NotImplementedError
+
+    def check_privileges(self, registry: "Registry", secret: str) -> Any:
+        """Return a managed service's ``clients.base.PrivilegeReport``. Runs like ``list_model_names``."""
         raise NotImplementedError
 
     @abstractmethod

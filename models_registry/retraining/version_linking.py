@@ -80,8 +80,7 @@ def _is_shared(version: ModelVersion, request: RetrainingRequest) -> bool:
     return (
         ours.registry_id != theirs.registry_id
         and ours.name == theirs.name
-        and ours.registry.tracking_url == theirs.registry.tracking_url
-        and ours.registry.effective_workspace == theirs.registry.effective_workspace
+        and ours.registry.shares_models_with(theirs.registry)
     )
 
 

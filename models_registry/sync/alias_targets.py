@@ -2,8 +2,7 @@
 
 from collections.abc import Sequence
 
-from django.db.models import Exists, OuterRef, QuerySet, Value
-from django.db.models.functions import Coalesce, NullIf
+from django.db.models import Exists, OuterRef, QuerySet
 from django.utils import timezone
 
 from audit.recording.record import record
@@ -21,7 +20,7 @@ from models_registry.models import (
     Registry,
 )
 from models_registry.models.alias import ALIAS_EXECUTOR, ALIAS_TARGET_REGISTRY_KIND
-from models_registry.models.registry import DEFAULT_WORKSPACE
+from models_registry.models.managed_service import LOWERCASE_ALIAS_ERROR, ManagedService
 from models_registry.sync.shared_aliases import cancel_alias_sharing
 
 _ALIAS_FINDINGS = (FindingKind.ALIAS_SET, FindingKind.ALIAS_MOVED, FindingKind.ALIAS_REMOVED)
@@ -41,33 +40,20 @@ def find_version_obstacles(
     environment: Environment, alias: str, versions: Sequence[ArtifactVersion]
 ) -> list[str]:
     """Reject versions that were not imported, and models whose alias is not this environment's to set."""
-    elsewhere = (
-        AliasOrder.objects.possibly_applied()
-        .alias(workspace=_get_workspace("model__registry__workspace"))
-        .filter(
-            alias=alias,
-            workspace=OuterRef("workspace"),
-            model__name=OuterRef("name"),
-            model__gone_at=None,
-            model__registry__tracking_url=OuterRef("registry__tracking_url"),
-            model__registry__is_active=True,
-            environment__retired_at=None,
-            environment__target__executor=ALIAS_EXECUTOR,
-            environment__model_alias__alias=alias,
-        )
-        .exclude(environment=environment)
-    )
     imported = ModelVersion.objects.filter(model=OuterRef("pk"), artifact_version__in=versions)
     own = AliasOrder.objects.filter(model=OuterRef("pk"), environment=environment)
     rows = (
         get_alias_models(environment)
         .filter(artifact__in=[version.artifact_id for version in versions])
-        .annotate(workspace=_get_workspace("registry__workspace"))
-        .annotate(is_taken=Exists(elsewhere), is_imported=Exists(imported), was_moved=Exists(own))
+        .annotate(is_imported=Exists(imported), was_moved=Exists(own))
     )
+    elsewhere = _find_models_deployed_elsewhere(environment, alias, [row.name for row in rows])
     obstacles = []
     for row in rows:
-        if row.is_taken:
+        namesakes = [other for other in elsewhere if other.name == row.name]
+        if row.registry.service == ManagedService.DATABRICKS and alias != alias.lower():
+            obstacles.append(LOWERCASE_ALIAS_ERROR)
+        elif any(other.registry.shares_models_with(row.registry) for other in namesakes):
             obstacles.append(
                 f"Another project deploys {row.name} with the alias {alias}. Choose another alias."
             )
@@ -83,8 +69,32 @@ def find_version_obstacles(
     return obstacles
 
 
-def _get_workspace(field: str) -> Coalesce:
-    return Coalesce(NullIf(field, Value("")), Value(DEFAULT_WORKSPACE))
+def _find_models_deployed_elsewhere(
+    environment: Environment, alias: str, names: Sequence[str]
+) -> list[RegisteredModel]:
+    """Return the models with these names on which another environment's target has set the alias."""
+    orders = AliasOrder.objects.possibly_applied().filter(
+        alias=alias,
+        environment__retired_at=None,
+        environment__target__executor=ALIAS_EXECUTOR,
+        environment__model_alias__alias=alias,
+    )
+    models = RegisteredModel.objects.filter(
+        pk__in=orders.exclude(environment=environment).values("model"),
+        name__in=names,
+        gone_at=None,
+        registry__is_active=True,
+    )
+    return list(models.select_related("registry"))
+
+
+def describe_unusable_alias(environment: Environment, alias: str) -> str:
+    """Return an error message if one of the project's registries cannot have the alias."""
+    if alias == alias.lower():
+        return ""
+    registries = get_alias_registries(environment).filter(is_active=True)
+    has_catalog = registries.filter(service=ManagedService.DATABRICKS).exists()
+    return LOWERCASE_ALIAS_ERROR if has_catalog else ""
 
 
 def hand_alias_to_target(environment: Environment, alias: str) -> None:

@@ -7,6 +7,7 @@ from django.db.models import Q
 from audit.recording.record import record
 from catalog.models import Environment, Tier, User
 from models_registry.audit_events import ModelEvent
+from models_registry.hooks import VERSION_ENVIRONMENTS
 from models_registry.models import (
     AliasOrder,
     Finding,
@@ -15,7 +16,6 @@ from models_registry.models import (
     Registry,
     Severity,
 )
-from models_registry.sync.hooks import VERSION_ENVIRONMENTS
 
 
 def escalate_deletion_findings(registry: Registry, *, by: User) -> None:

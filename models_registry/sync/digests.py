@@ -16,6 +16,7 @@ from django.conf import settings
 
 from common.canonical import canonical_event_bytes
 from models_registry.clients.base import (
+    CredentialsRejected,
     ModelRegistry,
     NoModelAtSource,
     RegistryError,
@@ -96,6 +97,7 @@ def read_files(
     Raises:
         RegistryUnavailable: The registry did not respond. A retry may succeed.
         RegistryServerError: The registry cannot read the files, temporarily or permanently.
+        CredentialsRejected: The secret is wrong or has expired.
     """
     if not version.uri:
         return FileScan(
@@ -106,6 +108,8 @@ def read_files(
     except NoModelAtSource as error:
         scan = build_unreadable_scan(client, version, error.sentence)
         return replace(scan, problem=VersionProblem.NO_MODEL_AT_SOURCE)
+    except CredentialsRejected:
+        raise  # a valid secret may be able to read them
     except RegistryRejected as error:
         return build_unreadable_scan(client, version, error.sentence)
 

@@ -1,8 +1,8 @@
 """Find where a model version is in use."""
 
 from catalog.models import Environment
+from models_registry.hooks import VERSION_ENVIRONMENTS
 from models_registry.models import AliasOrder, ModelVersion
-from models_registry.sync.hooks import VERSION_ENVIRONMENTS
 
 
 def get_serving_environments(version: ModelVersion) -> list[Environment]:

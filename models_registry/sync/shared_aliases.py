@@ -1,5 +1,6 @@
 """Aliases that several environments use. No result names another project (ADR 0056)."""
 
+from collections import defaultdict
 from collections.abc import Collection
 from datetime import datetime
 from typing import Final
@@ -56,8 +57,8 @@ def find_copies(model: RegisteredModel) -> list[RegisteredModel]:
     rows = RegisteredModel.objects.filter(name=model.name, gone_at=None).exclude(
         registry__project=model.registry.project_id
     )
-    location = model.registry.location
-    return [row for row in rows.select_related("registry") if row.registry.location == location]
+    rows = rows.select_related("registry")
+    return [row for row in rows if row.registry.shares_models_with(model.registry)]
 
 
 def is_moved_by_gatehouse(
@@ -119,11 +120,14 @@ def find_foreign_moves(models: Collection[RegisteredModel], alias: str) -> set[t
         .distinct("model_id")
         .select_related("model__registry", "version")
     )
-    ids = {(row.registry.location, row.name): row.pk for row in models}
+    by_name = defaultdict(list)
+    for model in models:
+        by_name[model.name].append(model)
     return {
-        (ids[key], order.version.number)
+        (model.pk, order.version.number)
         for order in orders
-        if (key := (order.model.registry.location, order.model.name)) in ids
+        for model in by_name[order.model.name]
+        if model.registry.shares_models_with(order.model.registry)
     }
 
 

@@ -14,6 +14,7 @@ from models_registry.clients.base import (
     RemoteMeasurements,
     RemoteRun,
     RemoteVersion,
+    VersionMeasurementSource,
 )
 from models_registry.clients.metrics import get_series
 from models_registry.models import ModelVersion, RegisteredModel
@@ -99,7 +100,12 @@ def fetch_measurements(client: ModelRegistry, row: ModelVersion) -> RemoteMeasur
     """Return the version's own metrics and parameters, or None if the registry has only the run's."""
     if not isinstance(client, MeasurementSource):
         return None
-    return client.measurements(row.run_id, row.mlflow_model_id)
+    found = client.measurements(row.run_id, row.mlflow_model_id)
+    # Values that were checked against a run are not replaced by unchecked ones.
+    has_only_version = found is None and row.mlflow_model_id and not row.run_status
+    if has_only_version and isinstance(client, VersionMeasurementSource):
+        return client.version_measurements(row.model.name, row.number, row.mlflow_model_id)
+    return found
 
 
 def apply_measurements(row: ModelVersion, found: RemoteMeasurements) -> None:

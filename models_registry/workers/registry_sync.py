@@ -21,9 +21,11 @@ from models_registry.actions.complete_version_import import (
     renew_import_lease,
 )
 from models_registry.actions.pop_sync_hints import pop_sync_hints
+from models_registry.actions.record_metastore import record_metastore
 from models_registry.clients.base import (
     ApprovalRecorder,
     LimitDetector,
+    MetastoreReader,
     ModelRegistry,
     RegistryError,
     RegistryRateLimited,
@@ -38,6 +40,7 @@ from models_registry.clients.connection import connect
 from models_registry.clients.naming import matches_patterns, split_patterns
 from models_registry.integrity.check import MAX_RESULT_AGE, check_files
 from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, SyncResult
+from models_registry.models.managed_service import ManagedService
 from models_registry.models.problems import VersionProblem
 from models_registry.sync.digests import FileScan, build_unreadable_scan, read_files
 from models_registry.sync.identity import find_version_mismatch, get_current_model_name
@@ -87,7 +90,7 @@ def sync(
 def _run_full_sync(
     registry: Registry, holder: str, by: User, *, every_answer: bool, tell: ProgressCallback
 ) -> None:
-    client, last_sync = connect(registry), registry.sync
+    client, last_sync = _connect_for_sync(registry, holder), registry.sync
     previous_pages = [] if every_answer else last_sync.pages.get("versions", [])
 
     def look_at_hints() -> None:
@@ -102,12 +105,40 @@ def _run_full_sync(
         check_approvals(registry, holder=holder, by=by)
     lease.record_sync_success(
         registry,
-        _build_message(registry, run.sentence, warning),
+        _build_message(registry, run.sentence, warning, _describe_metastore(registry)),
         counts=(len(run.names), len(run.seen)),
         pages=run.pages,
         min_delay=client.get_sync_delay() if isinstance(client, SyncPacer) else 0,
         holder=holder,
         by=by,
+    )
+
+
+def _connect_for_sync(registry: Registry, holder: str) -> ModelRegistry:
+    """Connect, and make sure that the server still has the same store of models.
+
+    Raises:
+        RegistryRejected: It has another, whose missing models must not be taken for deleted ones.
+    """
+    client = connect(registry)
+    metastore_id = client.fetch_metastore_id()[:100] if isinstance(client, MetastoreReader) else ""
+    if metastore_id in {"", registry.metastore_id}:
+        return client
+    if registry.metastore_id:
+        raise RegistryRejected(
+            "The workspace now uses another Unity Catalog metastore. Enter a workspace that has the "
+            "earlier one, or disable this registry and add a new one."
+        )
+    record_metastore(registry, metastore_id, holder=holder)
+    return client
+
+
+def _describe_metastore(registry: Registry) -> str:
+    if registry.service != ManagedService.DATABRICKS or registry.metastore_id:
+        return ""
+    return (
+        "The workspace does not report its metastore, so a model with the same name in another "
+        "workspace counts as the same model."
     )
 
 
@@ -131,6 +162,8 @@ def _check_coverage(registry: Registry, client: ModelRegistry, names: list[str])
             else "The registry lists no models for this account."
         )
         warning = f"No model matches {', '.join(map(repr, unmatched))}. {hint}"
+        if registry.service == ManagedService.DATABRICKS:
+            warning += " A model is hidden without USE CATALOG, USE SCHEMA and EXECUTE."
     if not isinstance(client, LimitDetector):
         return warning
     if unmatched == patterns:
@@ -144,7 +177,7 @@ def _check_coverage(registry: Registry, client: ModelRegistry, names: list[str])
 
 def _build_message(registry: Registry, *parts: str) -> str:
     """Join the parts of a sync's result. An earlier release may have accepted an unsupported URL."""
-    unsupported = registry.product.describe_unsupported(registry.tracking_url)
+    unsupported = registry.product.describe_unsupported(registry)
     return " ".join(filter(None, (*parts, unsupported)))
 
 
@@ -155,7 +188,7 @@ def process_sync_hints(registry_id: int) -> bool:
     if registry is None:
         return False
     try:
-        client = connect(registry)
+        client = _connect_for_sync(registry, holder)
         while names := pop_sync_hints(registry, holder=holder):
             for name in names:
                 RegistryReconciler(registry, client, holder, by).sync_model(name)

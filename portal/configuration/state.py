@@ -31,6 +31,7 @@ from releases.models import PolicyActivation, PolicyVersion
 REGISTRY_SETTINGS: Final = ("url", "username", "secret")
 MODEL_REGISTRY_SETTINGS: Final = (
     "tracking_url",
+    "endpoint_url",
     "workspace",
     "name_pattern",
     "credentials",

@@ -19,12 +19,13 @@ from common.leases import LeaseLost
 from models_registry.actions.track_status_tags import (
     claim_status_tags,
     finish_status_tags,
+    mark_tags_written,
     postpone_status_tags,
     renew_status_tags,
 )
 from models_registry.clients.base import AliasRegistry, RegistryError, RegistryUnavailable
 from models_registry.clients.connection import connect
-from models_registry.models import RegisteredModel, Registry, StatusTagSync
+from models_registry.models import ModelVersion, RegisteredModel, Registry, StatusTagSync
 from models_registry.models.registry_kind import DEFAULT_KIND
 from models_registry.sync.identity import get_current_model_name
 from models_registry.sync.status_tags import (
@@ -128,25 +129,32 @@ def _write_tags(model: RegisteredModel, values: Mapping[int, str], row: StatusTa
     for version in model.versions.only("model", "number", "registered_at", "artifact_version"):
         tags = remote.get((version.number, version.registered_at))
         value = values.get(version.artifact_version_id or 0)
-        if tags is None or not (value or (STATUS_TAG in tags and owns_status_tags(version, tags))):
+        if tags is None or not _find_changes(version, tags, value):
             continue
-        is_live_elsewhere = _DEPLOYED in tags.get(STATUS_TAG, "") and not owns_status_tags(
-            version, tags
-        )
-        if (
-            is_live_elsewhere
-            and _DEPLOYED not in (value or "")
-            and _is_from_this_installation(tags)
-        ):
+        renew_status_tags(row)
+        current = client.version(name, version.number)  # a list may have only the stored tags
+        if current is None or current.created_at != version.registered_at:
             continue
-        # The link goes first, because it shows whose status this is.
-        for key, text in (
-            (LINK_TAG, build_version_link(version.pk)),
-            (STATUS_TAG, value or NO_STATUS),
-        ):
-            if tags.get(key) != text:
-                renew_status_tags(row)
-                client.set_version_tag(name, version.number, key, text)
+        for key, text in _find_changes(version, current.tags, value).items():
+            client.set_version_tag(name, version.number, key, text)
+        mark_tags_written(version)
+
+
+def _find_changes(
+    version: ModelVersion, tags: Mapping[str, str], value: str | None
+) -> dict[str, str]:
+    """Return the tags to set. The link goes first, because it shows whose status this is."""
+    if not value and not (STATUS_TAG in tags and owns_status_tags(version, tags)):
+        return {}
+    is_live_elsewhere = (
+        _DEPLOYED in tags.get(STATUS_TAG, "")
+        and not owns_status_tags(version, tags)
+        and _is_from_this_installation(tags)
+    )
+    if is_live_elsewhere and _DEPLOYED not in (value or ""):
+        return {}
+    wanted = {LINK_TAG: build_version_link(version.pk), STATUS_TAG: value or NO_STATUS}
+    return {key: text for key, text in wanted.items() if tags.get(key) != text}
 
 
 def _is_from_this_installation(tags: Mapping[str, str]) -> bool:

@@ -2,6 +2,7 @@
 
 They run against the fake server by default and against a real server in `make test-mlflow`. If a
 test fails against only one of them, either the fake is wrong or MLflow has changed.
+Most also run through the simulations of SageMaker and Databricks, with their clients.
 """
 
 import uuid
@@ -10,7 +11,10 @@ import httpx
 import pytest
 
 from models_registry.clients.base import RegistryError, RegistryRejected, VersionLocation
+from models_registry.clients.connection import connect
 from models_registry.clients.registries.mlflow.paging import build_page_token
+from tests.models_registry.managed.scenario import connect_project
+from tests.support.managed_mlflow import simulate
 
 DATASET = {
     "tags": [{"key": "mlflow.data.context", "value": "training"}],
@@ -23,10 +27,35 @@ DATASET = {
 }
 
 
+def only_for(*services):
+    """For behavior that Unity Catalog does not have, or a test of the open source server itself."""
+    return pytest.mark.parametrize("service", services, indirect=True)
+
+
+except_databricks = only_for("open source", "sagemaker")
+only_open_source = only_for("open source")
+
+
+@pytest.fixture(params=["open source", "sagemaker", "databricks"])
+def service(request):
+    return request.param
+
+
 @pytest.fixture
-def name(anna):
+def registry(service, registry, tracking_url, cached_credit):
+    """Replace the open source client with that of a simulated service."""
+    if service == "open source":
+        yield registry
+        return
+    with simulate(service, tracking_url) as connection:
+        yield connect(connect_project(cached_credit, connection, "*").registry)
+
+
+@pytest.fixture
+def name(anna, service):
     """Register a new model and return its name."""
-    name = f"crédit risk {uuid.uuid4().hex[:8]}"
+    prefix = "prod.risk.crédit_" if service == "databricks" else "crédit risk "
+    name = f"{prefix}{uuid.uuid4().hex[:8]}"
     anna.model(name)
     return name
 
@@ -35,6 +64,7 @@ def find_models(registry, name):
     return [item for page in registry.model_pages() for item in page if item.name == name]
 
 
+@only_open_source
 def test_empty_fields_are_omitted_and_version_numbers_are_strings(anna, name):
     model = anna.call("GET", "registered-models/get", name=name)["registered_model"]
     assert not {"tags", "aliases", "latest_versions", "description"} & model.keys()
@@ -62,8 +92,8 @@ def test_models_and_versions_round_trip(anna, registry, name):
 def test_versions_are_ordered_by_name_and_number(anna, registry, name):
     for _ in range(11):
         anna.version(name)
-    page = next(iter(registry.version_pages()))
-    assert [number for item, number in page.keys if item == name] == list(range(1, 12))
+    keys = [key for page in registry.version_pages() for key in page.keys]
+    assert [number for item, number in keys if item == name] == list(range(1, 12))
     for page in registry.version_pages():  # models and prompts are on separate pages
         assert list(page.keys) == sorted(page.keys)
 
@@ -75,6 +105,7 @@ def test_pagination_follows_page_tokens(anna, registry, name, monkeypatch):
     assert [item.number for item in registry.versions_of(name)] == [1, 2, 3, 4, 5]
 
 
+@only_open_source
 def test_page_token_encodes_only_the_offset(anna, name):
     for _ in range(3):
         anna.version(name)
@@ -85,6 +116,7 @@ def test_page_token_encodes_only_the_offset(anna, name):
     assert beyond == {}
 
 
+@except_databricks
 def test_concurrently_fetched_pages_are_in_order(anna, registry, name, monkeypatch):
     for _ in range(9):
         anna.version(name)
@@ -107,6 +139,7 @@ def test_aliases_appear_on_model_but_not_in_version_search(anna, registry, name)
     assert not [row for row in rows if row.get("aliases")]
 
 
+@only_open_source
 def test_tag_or_alias_does_not_change_last_updated_timestamp(anna, name):
     anna.version(name)
 
@@ -173,9 +206,9 @@ def test_measurements_distinguish_nan_from_zero(anna, registry):
 
 
 def test_missing_objects_return_empty_results(anna, registry, name):
-    assert registry.model(f"{name} not") is None
+    assert registry.model(f"{name}_not") is None
     assert registry.version(name, 7) is None
-    assert registry.versions_of(f"{name} not") == []
+    assert registry.versions_of(f"{name}_not") == []
     assert registry.runs([uuid.uuid4().hex]) == {}
     assert registry.runs([uuid.uuid4().hex for _ in range(20)]) == {}
 
@@ -183,11 +216,11 @@ def test_missing_objects_return_empty_results(anna, registry, name):
 def test_renamed_model_keeps_creation_time_and_versions(anna, registry, name):
     anna.version(name)
     before = registry.model(name)
-    anna.rename(name, f"{name} new")
-    after = registry.model(f"{name} new")
+    anna.rename(name, f"{name}_new")
+    after = registry.model(f"{name}_new")
     assert after.created_at == before.created_at
     assert registry.model(name) is None
-    assert registry.version(f"{name} new", 1).model == f"{name} new"
+    assert registry.version(f"{name}_new", 1).model == f"{name}_new"
 
 
 def test_recreated_model_has_later_creation_time(anna, registry, name):
@@ -198,6 +231,7 @@ def test_recreated_model_has_later_creation_time(anna, registry, name):
     assert registry.model(name).created_at > before.created_at
 
 
+@except_databricks
 def test_version_includes_stage(anna, registry, name):
     anna.version(name)
     anna.stage(name, 1, "Production")
@@ -271,6 +305,7 @@ def test_files_are_listed_recursively_and_read_unchanged(anna, registry, name, l
         list(registry.read(version, "nothing"))
 
 
+@except_databricks
 def test_version_without_files_has_empty_file_list(anna, registry, name):
     run_id = anna.run()
     anna.version(name, source=f"mlflow-artifacts:/0/{run_id}/artifacts/none", run_id=run_id)
@@ -288,7 +323,9 @@ def test_alias_can_be_set_and_moved(anna, registry, name):
 def test_alias_for_deleted_version_is_rejected(anna, registry, name):
     anna.version(name)
     anna.delete_version(name, 1)
-    with pytest.raises(RegistryRejected, match=r"Version 1 of .* no longer exists"):
+    with pytest.raises(
+        RegistryRejected, match=r"Version 1 of .* no longer exists|not show version 1"
+    ):
         registry.set_alias(name, "champion", 1)
 
 
@@ -299,6 +336,7 @@ def test_names_with_slash_or_colon_are_rejected(anna, invalid_name):
 
 
 @pytest.mark.parametrize("part", ["it's", 'a "b"', "模型", "a  b", "50%", "a&b=c", "a+b", "a\\b"])
+@except_databricks
 def test_names_with_special_characters_can_be_looked_up(anna, registry, part):
     name = f"{part} {uuid.uuid4().hex[:8]}"
     anna.model(name)

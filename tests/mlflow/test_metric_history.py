@@ -3,7 +3,7 @@
 import pytest
 
 from models_registry.clients.base import RegistryUnavailable
-from models_registry.clients.registries.mlflow import client
+from models_registry.clients.registries.mlflow import tracking
 
 
 def test_training_score_does_not_hide_holdout_score(anna, registry):
@@ -25,10 +25,10 @@ def test_true_zero_of_logged_model_is_kept(anna, registry):
 
 
 def test_history_follows_pages_up_to_limit(anna, registry, monkeypatch):
-    monkeypatch.setattr(client, "METRICS_PER_PAGE", 2)
+    monkeypatch.setattr(tracking, "METRICS_PER_PAGE", 2)
     run_id = anna.run(metrics=[("loss", 1, step) for step in range(5)])
     assert [row["step"] for row in registry.metric_history(run_id, "loss")] == [0, 1, 2, 3, 4]
-    monkeypatch.setattr(client, "MAX_METRIC_VALUES", 4)
+    monkeypatch.setattr(tracking, "MAX_METRIC_VALUES", 4)
     with pytest.raises(RegistryUnavailable, match="exceeds the limit"):
         registry.metric_history(run_id, "loss")
 

@@ -1,5 +1,6 @@
 """Test scenario with a project that imports models from MLflow."""
 
+import os
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 
@@ -9,6 +10,7 @@ from audit.models import Event
 from catalog.models import Artifact, Project
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
+from models_registry.clients.registries.mlflow import transport
 from models_registry.models import (
     AliasOrder,
     Finding,
@@ -101,9 +103,7 @@ class RegistryScenario:
 
     def reconnect_and_sync(self):
         """Sync the registry over new connections."""
-        from models_registry.clients.registries.mlflow import transport  # noqa: PLC0415 -- slow to load
-
-        transport.request_utils._get_request_session(**transport._NO_RETRY_OPTIONS).close()
+        transport.get_session(os.getpid()).close()
         return self.sync()
 
     @property

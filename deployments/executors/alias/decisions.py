@@ -36,7 +36,7 @@ def write_decisions(work: Work, alias: str) -> None:
                 work.suspend(step, f"Retrying. {error.sentence}", interval=RETRY_INTERVAL)
             work.failed(step, f"The alias is set, but the tags were not written. {error.sentence}")
         else:
-            work.done(step, f"The tags {_get_prefix(work)}.* were written.")
+            work.done(step, "The decision and its link were written to the version's tags.")
 
 
 def _write_tags(work: Work, version: ModelVersion, alias: str) -> None:

@@ -39,7 +39,8 @@ _MAX_CHECK_AGE: Final = timedelta(minutes=1)
 ALIAS_FIELD: Final = TargetField(
     name="alias",
     label="Alias",
-    help="the alias that clients load, such as champion. If empty, the environment's model alias.",
+    help="the alias that clients load, such as champion. If empty, the environment's model alias. "
+    "Moving it does not update a Databricks serving endpoint.",
     longest=100,
     for_clients="The MLflow alias that the `alias` executor moves.",
 )
@@ -75,7 +76,8 @@ class AliasExecutor(PointerExecutor):
         elif not ALIAS_PATTERN.match(alias):
             error = str(ALIAS_VALIDATOR.message)
         else:
-            error = describe_shared_alias(target.environment, alias)
+            error = alias_targets.describe_unusable_alias(target.environment, alias)
+            error = error or describe_shared_alias(target.environment, alias)
         if error:
             raise InvalidTarget.for_field(ALIAS_FIELD.name, error)
 
@@ -106,19 +108,18 @@ class AliasExecutor(PointerExecutor):
         return obstacles + alias_targets.find_version_obstacles(environment, alias, versions)
 
     def test(self, target: Target, *, prepare: bool = False) -> Tested:
-        """Read the aliases. Permission to move them cannot be tested without a change."""
+        """Read the aliases. Only a managed service can tell whether the account may move them."""
         registries = alias_targets.get_alias_registries(target.environment)
         if not registries:
             raise PermanentError(
                 "The project has no MLflow registry. Add one on its Models tab, and test again."
             )
+        remarks = []
         for registry in registries.filter(is_active=True):
-            if message := registry.product.describe_unsupported(registry.tracking_url):
-                raise PermanentError(message)
-            with registry_calls.open_registry(registry) as client:
-                next(client.model_pages(), None)  # also if nothing was imported from it
+            remarks += registry_calls.check_connection(registry)
         count = sum(bool(state.value) for state in self.observe(target).values())
-        return Tested(f"MLflow responded. Models and prompts with this alias: {count}.")
+        summary = f"MLflow responded. Models and prompts with this alias: {count}."
+        return Tested(" ".join([summary, *remarks]))
 
     def get_pointers(self, target: Target) -> list[Pointer]:
         models = alias_targets.get_alias_models(target.environment)

@@ -1,7 +1,7 @@
 """The alias executor's calls to MLflow, with their errors translated for a deployment."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from catalog.models import Environment
@@ -9,6 +9,8 @@ from deployments.executors.port import PermanentError, PointerState, TransientEr
 from models_registry.clients.base import (
     AliasRegistry,
     NoModelAtSource,
+    PrivilegeChecker,
+    RegistryObjectNotVisible,
     RegistryRejected,
     RegistryServerError,
     RegistryUnavailable,
@@ -44,6 +46,20 @@ def open_registry(registry: Registry) -> Iterator[AliasRegistry]:
         raise PermanentError(error.sentence) from error
 
 
+def check_connection(registry: Registry) -> list[str]:
+    """Return remarks about a registry that can be deployed to, and raise for any other."""
+    if message := registry.product.describe_unsupported(registry):
+        raise PermanentError(message)
+    with open_registry(registry) as client:
+        if not isinstance(client, PrivilegeChecker):
+            next(client.model_pages(), None)  # also if nothing was imported from it
+            return []
+        report = client.check_privileges()
+    if report.missing:
+        raise PermanentError(" ".join([*report.missing, *report.remarks]))
+    return report.remarks
+
+
 def read_alias(model: RegisteredModel, alias: str) -> PointerState:
     with open_registry(model.registry) as client:
         return _build_states({model: find_remote_model(client, model)}, alias)[model.artifact.name]
@@ -52,7 +68,7 @@ def read_alias(model: RegisteredModel, alias: str) -> PointerState:
 def read_aliases(environment: Environment, alias: str) -> dict[str, PointerState]:
     """Return the alias of every model by artifact name. Queries do not grow with the models.
 
-    A disabled registry is left out, unless one of its models is deployed to the environment.
+    A disabled registry or a hidden model is left out, unless it is deployed to the environment.
     """
     by_registry: dict[Registry, list[RegisteredModel]] = defaultdict(list)
     for model in get_alias_models(environment):
@@ -63,16 +79,30 @@ def read_aliases(environment: Environment, alias: str) -> dict[str, PointerState
         if not registry.is_active and not present_in([environment.pk], artifacts):
             continue
         with open_registry(registry) as client:
-            listed = {found.name: found for page in client.model_pages() for found in page}
-            for model in models:
-                found = listed.get(model.name)
-                if model.gone_at:
-                    remote[model] = None
-                elif found and is_same_model(model, found):
-                    remote[model] = found
-                else:  # renamed or deleted since the last sync, or skipped between two pages
-                    remote[model] = find_remote_model(client, model)
+            remote |= _read_models(client, models, environment)
     return _build_states(remote | dict.fromkeys(_find_foreign(environment, remote, alias)), alias)
+
+
+def _read_models(
+    client: AliasRegistry, models: Sequence[RegisteredModel], environment: Environment
+) -> dict[RegisteredModel, RemoteModel | None]:
+    listed = {found.name: found for page in client.model_pages() for found in page}
+    remote: dict[RegisteredModel, RemoteModel | None] = {}
+    hidden: dict[int, RegistryObjectNotVisible] = {}
+    for model in models:
+        found = listed.get(model.name)
+        if model.gone_at:
+            remote[model] = None
+        elif found and is_same_model(model, found):
+            remote[model] = found
+        else:  # renamed or deleted since the last sync, or skipped between two pages
+            try:
+                remote[model] = find_remote_model(client, model)
+            except RegistryObjectNotVisible as error:
+                hidden[model.artifact_id] = error
+    if hidden and (deployed := present_in([environment.pk], list(hidden))):
+        raise hidden[deployed[0].version.artifact_id]
+    return remote
 
 
 def _find_foreign(

@@ -1,5 +1,6 @@
 """A project's model registries. An omitted key keeps its stored value."""
 
+from copy import copy
 from functools import partial
 
 from catalog.secrets.stored import is_own_secret
@@ -32,7 +33,7 @@ def _apply(run: Run, state: ProjectState, entry: Entry) -> None:
         return
     listed = entry.pick(*MODEL_REGISTRY_SETTINGS)
     values = {key: restore(value, stored.get(key)) for key, value in listed.items()}
-    spec, normalized = RegistrySpec(**stored | values), Registry()
+    spec, normalized = RegistrySpec(**stored | values), copy(registry) or Registry()
     apply_registry_spec(normalized, spec)
     wanted = describe(normalized, MODEL_REGISTRY_SETTINGS)
     if wanted == stored:

@@ -6,6 +6,9 @@ import sys
 
 import pytest
 
+from catalog.models import ArtifactVersion
+from models_registry.clients.registries.mlflow.limits import CI_RECIPE
+from releases.models import Evidence
 from tests import factories
 from tests.integrations.cli.test_client import CLIENT
 from tests.models_registry.integrity.scenario import deploy, open_environment
@@ -53,3 +56,22 @@ def test_folder_is_compared_with_the_approved_version(fake_mlflow, anna, live_se
     assert result["differences"] == ["added: other", "missing: MLmodel", "changed: model.skops"]
     (tmp_path / "loop").symlink_to(tmp_path)
     assert verify()[0] == 2
+
+
+def test_recipe_for_unsupported_services_registers_a_model_with_metrics(live_server, tmp_path):
+    RegistryScenario.make_project()
+    (tmp_path / "model").mkdir()
+    (tmp_path / "model/MLmodel").write_text("flavors: {}")
+    (tmp_path / "metrics.json").write_text('{"accuracy": 0.9}')
+    values = {"NAME": "churn", "VERSION": "7", "URI": "azureml://models/churn/7"}
+    command = [values.get(word, word) for word in CI_RECIPE.partition("gatehouse ")[2].split()]
+    token = factories.token(factories.person("priya"), ["read", "artifacts"])
+    variables = {"GATEHOUSE_URL": live_server.url, "GATEHOUSE_PROJECT": "credit"}
+    result = subprocess.run(
+        [sys.executable, "-I", CLIENT, *command], env={**variables, "GATEHOUSE_TOKEN": token},
+        cwd=tmp_path, capture_output=True, text=True, check=False, timeout=100,
+    )  # fmt: skip
+    assert result.returncode == 0, result.stderr
+    version = ArtifactVersion.objects.get()
+    assert (version.artifact.kind, version.uri) == ("model", values["URI"])
+    assert Evidence.objects.get().kind == "metrics"

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from models_registry.clients.registries.mlflow.limits import describe_managed_service
+from models_registry.clients.registries.mlflow.limits import CI_RECIPE, describe_unsupported_address
 from models_registry.errors import InvalidRegistry
 from models_registry.registry_forms import RegistryForm
 from tests.models_registry.scenario import register_trained_version
@@ -18,12 +18,12 @@ UNITY_CATALOG = {"/api/2.1/unity-catalog/models": {"registered_models": [{"name"
     [
         (WORKSPACES, None, "only the default workspace"),
         ({}, (400, "Active workspace is required. Configure one."), "only the default workspace"),
-        (UNITY_CATALOG, None, "does not support Unity Catalog"),
-        (UNITY_CATALOG, (404, "Not found"), "does not support Unity Catalog"),
+        (UNITY_CATALOG, None, "keeps its models in Unity Catalog"),
+        (UNITY_CATALOG, (404, "Not found"), "keeps its models in Unity Catalog"),
         (
             {},
             (403, "The legacy workspace model registry is disabled for this workspace."),
-            "does not support Unity Catalog",
+            "keeps its models in Unity Catalog",
         ),
     ],
 )
@@ -62,40 +62,56 @@ def test_pattern_without_a_match_is_named(model_project, anna, patterns):
 
 
 @pytest.mark.parametrize(
-    ("url", "service"),
+    ("url", "message"),
     [
-        ("databricks", "Databricks"),
-        ("databricks-uc://profile", "Databricks"),
-        ("https://dbc-1.cloud.databricks.com/?o=1", "Databricks"),
-        ("https://adb-1.2.AzureDatabricks.net:443", "Databricks"),
-        ("azureml://eastus.api.azureml.ms/mlflow/v1.0", "Azure ML"),
-        ("https://eastus.api.azureml.ms/mlflow/v1.0", "Azure ML"),
-        ("arn:aws:sagemaker:eu-west-1:1:mlflow-tracking-server/a", "SageMaker"),
-        ("https://t-1.eu-west-1.experiments.sagemaker.aws", "SageMaker"),
-        ("https://mlflow.sagemaker.eu-west-1.app.aws", "SageMaker"),
-        ("https://databricks.com.example/azureml.ms", ""),
-        ("https://sagemaker.example", ""),
-        ("https://git.example/api/v4/projects/7/ml/mlflow", "GitLab"),
-        ("https://example.com/gitlab/api/v4/projects/ml%2Fchurn/ml/mlflow/", "GitLab"),
-        ("https://gitlab.example/ml/mlflow", ""),
+        ("databricks", "address of the Databricks workspace"),
+        ("databricks-uc://profile", "address of the Databricks workspace"),
+        ("https://accounts.cloud.databricks.com", "address of the Databricks workspace"),
+        ("azureml://eastus.api.azureml.ms/mlflow/v1.0", f"on Azure ML. {CI_RECIPE}"),
+        ("https://eastus.api.azureml.ms/mlflow/v1.0", f"on Azure ML. {CI_RECIPE}"),
+        ("arn:aws:sagemaker:eu-west-1:1:mlflow-tracking-server/a", "Enter the ARN"),
+        ("arn:aws:sagemaker:eu-west-1:123456789012:model-package-group/a", "Enter the ARN"),
+        ("https://t-1.eu-west-1.experiments.sagemaker.aws", "Enter the ARN"),
+        ("https://mlflow.sagemaker.eu-west-1.app.aws", "Enter the ARN"),
+        ("uc:http://localhost:8080", f"open source Unity Catalog. {CI_RECIPE}"),
+        ("https://git.example/api/v4/projects/7/ml/mlflow", f"on GitLab. {CI_RECIPE}"),
+        ("https://example.com/gitlab/api/v4/projects/ml%2Fchurn/ml/mlflow/", "on GitLab"),
     ],
 )
-def test_managed_service_is_recognized_by_its_uri(url, service):
-    assert describe_managed_service(url).partition(" on ")[2].partition(".")[0] == service
+def test_unsupported_address_is_explained(url, message):
+    assert message in describe_unsupported_address(url)
 
 
-@pytest.mark.parametrize("uri", ["databricks", "arn:aws:sagemaker:eu-west-1:1:mlflow-app/a"])
-def test_managed_service_is_named_in_the_settings(model_project, uri):
-    message = "does not support MLflow on"
-    assert message in str(
-        RegistryForm(
-            {"tracking_url": uri},
-            project=model_project.project,
-            product=model_project.registry.product,
-        ).errors
-    )
+@pytest.mark.parametrize(
+    "url",
+    [
+        "https://databricks.com.example/azureml.ms",
+        "https://sagemaker.example",
+        "https://gitlab.example/ml/mlflow",
+        "https://dbc-1.cloud.databricks.com/?o=1",
+    ],
+)
+def test_other_addresses_are_supported(url):
+    assert describe_unsupported_address(url) == ""
+
+
+@pytest.mark.parametrize(
+    ("uri", "message"),
+    [("databricks", "address of the Databricks"), ("azureml://eastus", "gatehouse register")],
+)
+def test_unsupported_uri_is_explained_in_the_settings(model_project, uri, message):
+    assert message in get_form_errors(model_project, uri)
     with pytest.raises(InvalidRegistry, match=message):
         model_project.change(tracking_url=uri)
+
+
+def test_form_refuses_the_url_of_an_unsupported_service(model_project):
+    assert "gatehouse register" in get_form_errors(model_project, "https://eastus.api.azureml.ms")
+
+
+def get_form_errors(team, url):
+    form = RegistryForm({"tracking_url": url}, project=team.project, product=team.registry.product)
+    return str(form.errors)
 
 
 def test_failed_sync_names_gitlab(model_project, fake_mlflow):

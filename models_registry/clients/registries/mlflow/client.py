@@ -1,10 +1,9 @@
-"""MLflow registry client. Only workers import it, because the SDK takes a second and 70 MB to load."""
+"""The client for the open source MLflow server."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
-from hashlib import blake2b
 from itertools import chain
 from typing import Any, Final
 
@@ -17,7 +16,6 @@ from models_registry.clients.base import (
     RegistryRejected,
     RegistryUnavailable,
     RemoteFile,
-    RemoteMeasurements,
     RemoteModel,
     RemotePlot,
     RemoteRun,
@@ -25,59 +23,54 @@ from models_registry.clients.base import (
     VersionLocation,
 )
 from models_registry.clients.evaluations import PromptEvaluation, ScoredRows
-from models_registry.clients.metrics import Metric
-from models_registry.clients.registries.mlflow.attribution import LoggedModel, parse_logged_model
+from models_registry.clients.naming import IS_PROMPT_TAG
+from models_registry.clients.registries.mlflow.authentication import Authentication
 from models_registry.clients.registries.mlflow.evaluations import (
     read_scored_rows,
     search_evaluations,
 )
 from models_registry.clients.registries.mlflow.files import (
     is_hosted_by_mlflow,
+    list_run_files,
     list_version_files,
     read_file,
 )
 from models_registry.clients.registries.mlflow.fingerprints import fetch_fingerprints
 from models_registry.clients.registries.mlflow.limits import LIMITS, WORKSPACES, Limit
-from models_registry.clients.registries.mlflow.measurements import read_measurements
-from models_registry.clients.registries.mlflow.names import MODELS_PER_PAGE, PROMPTS_FILTER
 from models_registry.clients.registries.mlflow.paging import (
-    ListPage,
-    PageFetcher,
     iter_pages,
     iter_pages_concurrently,
 )
 from models_registry.clients.registries.mlflow.parsing import (
     is_safe_id,
     parse_json_object,
-    parse_metric,
     parse_model,
     parse_model_version,
     parse_run,
 )
 from models_registry.clients.registries.mlflow.plots import MAX_RUNS, list_plots
+from models_registry.clients.registries.mlflow.tracking import TrackingClient
 from models_registry.clients.registries.mlflow.transport import Transport
 from models_registry.clients.values import get_object_list, to_int, to_text
 
+MODELS_PER_PAGE: Final = 1000
+"""MLflow's maximum (SEARCH_REGISTERED_MODEL_MAX_RESULTS_THRESHOLD)."""
 VERSIONS_PER_PAGE: Final = 2_500
 """Well below MLflow's maximum of 200,000, so that its workers can build pages in parallel."""
 MODEL_VERSIONS_PER_PAGE: Final = 10_000
-METRICS_PER_PAGE: Final = 25_000
-"""As in MLflow's client. Without a size, 3.4 to 3.13 return no values (mlflow/mlflow#23916)."""
-MAX_METRIC_VALUES: Final = 2_000_000
 RUNS_PER_CALL: Final = 200
 MAX_INDIVIDUAL_RUN_FETCHES: Final = 8
 """Up to this many runs are fetched individually. Larger sets use the search endpoint."""
-_API: Final = "/api/2.0/mlflow"
+# Searches return either models or prompts (_is_querying_prompt in MLflow's sqlalchemy_store.py).
+PROMPTS_FILTER: Final = f"tags.`{IS_PROMPT_TAG}` = 'true'"
 # With this order, rows added during a listing appear later or twice but are never skipped.
 _VERSION_ORDER: Final = ["name ASC", "version_number ASC"]
 
 
 def connect(tracking_url: str, secret: str, workspace: str = "") -> "MlflowRegistry":
     """Return a client for the URL. ``secret`` is a token, ``user:password`` or empty."""
-    user, colon, password = secret.partition(":")
-    user, token = (user, "") if colon else ("", secret)
     host, ca_file = tracking_url.rstrip("/"), settings.MLFLOW_CA_FILE
-    client = MlflowRegistry(Transport(host, user, password, token, ca_file, workspace))
+    client = MlflowRegistry(Transport(host, Authentication(secret), ca_file, workspace))
     client.transport.check_retry_after()
     # An older server ignores the header, and would serve its models under any workspace name.
     if workspace and not client.has_feature(WORKSPACES):
@@ -108,11 +101,18 @@ class MlflowVersionPage:
         return [(to_text(row.get("name")), to_int(row.get("version")) or 0) for row in rows]
 
 
-class MlflowRegistry:
+class MlflowRegistry(TrackingClient):
     """Implements ``ModelRegistry`` and ``LimitDetector`` with MLflow's REST API."""
 
-    def __init__(self, transport: Transport) -> None:
-        self.transport = transport
+    def list_names(self) -> list[str]:
+        """Return the names on the first page of models, and of prompts."""
+        params = {"max_results": MODELS_PER_PAGE, "order_by": ["name ASC"]}
+        names = []
+        for query in (params, {**params, "filter": PROMPTS_FILTER}):
+            page = self.api.build_page_fetcher("registered-models/search", query)("")
+            rows = get_object_list(page.document, "registered_models")
+            names += [to_text(row.get("name")) for row in rows]
+        return names
 
     def model_pages(self) -> Iterator[Sequence[RemoteModel]]:
         """Yield all registered models and then all prompts, aliases included."""
@@ -148,19 +148,17 @@ class MlflowRegistry:
     def _list_models(self) -> Iterator[Sequence[RemoteModel]]:
         params = {"max_results": MODELS_PER_PAGE, "order_by": ["name ASC"]}
         for query in (params, {**params, "filter": PROMPTS_FILTER}):
-            for response in iter_pages(self._build_page_fetcher("registered-models/search", query)):
+            for response in iter_pages(
+                self.api.build_page_fetcher("registered-models/search", query)
+            ):
                 rows = get_object_list(response.document, "registered_models")
                 if rows or query is params:
                     yield [parse_model(row) for row in rows]
 
     def model(self, name: str) -> RemoteModel | None:
         """Return a registered model, or None if it does not exist."""
-        document = self._get_object("registered-models/get", {"name": name})
-        return (
-            parse_model(_require_object(document, "registered_model"))
-            if document is not None
-            else None
-        )
+        row = self.api.get_object("registered-models/get", {"name": name}, "registered_model")
+        return None if row is None else parse_model(row)
 
     def version_pages(self, expected_count: int = 0) -> Iterator[MlflowVersionPage]:
         """Yield all versions of models and then of prompts, each ordered by name and number.
@@ -169,8 +167,8 @@ class MlflowRegistry:
             RegistryUnavailable: Pagination does not terminate.
         """
         params = {"max_results": VERSIONS_PER_PAGE, "order_by": _VERSION_ORDER}
-        ask = self._build_page_fetcher("model-versions/search", params)
-        ask_prompts = self._build_page_fetcher(
+        ask = self.api.build_page_fetcher("model-versions/search", params)
+        ask_prompts = self.api.build_page_fetcher(
             "model-versions/search", {**params, "filter": PROMPTS_FILTER}
         )
         for response in chain(
@@ -199,20 +197,14 @@ class MlflowRegistry:
             "order_by": _VERSION_ORDER,
             "filter": condition,
         }
-        return [
-            parse_model_version(row)
-            for response in iter_pages(self._build_page_fetcher("model-versions/search", params))
-            for row in get_object_list(response.document, "model_versions")
-        ]
+        rows = self.api.iter_rows("model-versions/search", params, "model_versions")
+        return list(map(parse_model_version, rows))
 
     def version(self, name: str, number: int) -> RemoteVersion | None:
         """Return a version, or None if it does not exist."""
-        document = self._get_object("model-versions/get", {"name": name, "version": str(number)})
-        return (
-            parse_model_version(_require_object(document, "model_version"))
-            if document is not None
-            else None
-        )
+        params = {"name": name, "version": str(number)}
+        row = self.api.get_object("model-versions/get", params, "model_version")
+        return None if row is None else parse_model_version(row)
 
     def runs(self, ids: Sequence[str]) -> dict[str, RemoteRun]:
         """Return runs by ID, omitting those in experiments that the account cannot read."""
@@ -225,13 +217,13 @@ class MlflowRegistry:
             runs_by_id |= self._search_runs(run_ids[start : start + RUNS_PER_CALL], experiments)
         return runs_by_id
 
-    def measurements(self, run_id: str, model_id: str) -> RemoteMeasurements | None:
-        """Return the metrics and parameters that belong to one model."""
-        return read_measurements(self, run_id, model_id)
-
     def plots(self, run_id: str, model_id: str, *, is_run_shared: bool) -> PlotListing:
         """List the plots that belong to one model."""
-        return list_plots(self, self.transport, run_id, model_id, is_run_shared=is_run_shared)
+        return list_plots(self, run_id, model_id, is_run_shared=is_run_shared)
+
+    def run_files(self, run_id: str) -> tuple[list[RemoteFile], bool]:
+        """Return a run's files outside of model folders, and whether every folder was listed."""
+        return list_run_files(self.transport, run_id)
 
     def evaluation_runs(self, model_id: str) -> list[RemoteRun]:
         """Return the newest runs in which ``mlflow.models.evaluate`` evaluated the model."""
@@ -240,7 +232,7 @@ class MlflowRegistry:
             "filter": f"tags.`mlflow.datasets` LIKE '%{model_id}%'",
             "max_results": MAX_RUNS + 1,
         }
-        page = self._build_page_fetcher("runs/search", params, post=True)("")
+        page = self.api.build_page_fetcher("runs/search", params, post=True)("")
         return list(map(parse_run, get_object_list(page.document, "runs")))
 
     def prompt_evaluations(self, name: str) -> list[PromptEvaluation]:
@@ -254,52 +246,10 @@ class MlflowRegistry:
             "/get-artifact", {"run_id": plot.run_id, "path": plot.file}
         )
 
-    def run(self, run_id: str) -> RemoteRun | None:
-        """Return a run, or None if the account cannot see it."""
-        row = is_safe_id(run_id) and self._get_visible("runs/get", {"run_id": run_id}, "run")
-        return parse_run(row) if row else None
-
-    def logged_model(self, model_id: str) -> LoggedModel | None:
-        """Return a logged model, even a deleted one, or None if the account cannot see it."""
-        params = {"allow_deleted": "true"}
-        row = is_safe_id(model_id) and self._get_visible(
-            f"logged-models/{model_id}", params, "model"
-        )
-        return parse_logged_model(row) if row else None
-
-    def logged_models_of(self, run: RemoteRun) -> list[LoggedModel]:
-        """Return the models that the run logged. Its outputs list only those from ``log_model``."""
-        params = {
-            "experiment_ids": [run.experiment_id],
-            "filter": f"source_run_id = '{run.run_id}'",
-        }
-        pages = iter_pages(self._build_page_fetcher("logged-models/search", params, post=True))
-        try:
-            rows = [row for page in pages for row in get_object_list(page.document, "models")]
-        except RegistryObjectNotVisible:
-            return []
-        return list(map(parse_logged_model, rows))
-
-    def metric_history(self, run_id: str, key: str) -> list[Metric]:
-        """Return every value of a run's metric, or nothing if the account cannot see the run."""
-        params = {"run_id": run_id, "metric_key": key, "max_results": METRICS_PER_PAGE}
-        fetch = self._build_page_fetcher("metrics/get-history", params, missing_ok=True)
-        values: list[Metric] = []
-        try:
-            for page in iter_pages(fetch):
-                values += map(parse_metric, get_object_list(page.document, "metrics"))
-                if len(values) > MAX_METRIC_VALUES:
-                    raise RegistryUnavailable(
-                        f"The metric {key} exceeds the limit of {MAX_METRIC_VALUES} values."
-                    )
-        except RegistryObjectNotVisible:
-            return []
-        return values
-
     def download_uri(self, name: str, number: int) -> str:
         """Return the URI of a version's files, or an empty string if MLflow has none."""
         params = {"name": name, "version": str(number)}
-        document = self._get_object("model-versions/get-download-uri", params)
+        document = self.api.get("model-versions/get-download-uri", params)
         return to_text((document or {}).get("artifact_uri"))
 
     def keeps(self, uri: str) -> bool:
@@ -327,48 +277,17 @@ class MlflowRegistry:
             RegistryRejected: The version no longer exists.
         """
         body = {"name": name, "alias": alias, "version": str(number)}
-        if self.transport.post(f"{_API}/registered-models/alias", body) is None:
+        if not self.api.post("registered-models/alias", body):
             raise RegistryRejected(f"Version {number} of {name} no longer exists in MLflow.")
 
     def delete_alias(self, name: str, alias: str) -> None:
         """Remove the alias, if it is set."""
-        self.transport.delete(f"{_API}/registered-models/alias", {"name": name, "alias": alias})
+        self.api.delete("registered-models/alias", {"name": name, "alias": alias})
 
     def set_version_tag(self, name: str, number: int, key: str, value: str) -> None:
         """Set a tag on the version, if it still exists."""
         body = {"name": name, "version": str(number), "key": key, "value": value}
-        self.transport.post(f"{_API}/model-versions/set-tag", body)
-
-    def _build_page_fetcher(
-        self, endpoint: str, params: dict[str, Any], *, post: bool = False, missing_ok: bool = False
-    ) -> PageFetcher:
-        """Return a function that fetches one page from a list endpoint."""
-        send = self.transport.post if post else self.transport.get
-
-        def ask(token: str) -> ListPage:
-            raw = send(f"{_API}/{endpoint}", {**params, **({"page_token": token} if token else {})})
-            if raw is None and missing_ok:
-                return ListPage({}, "", "")
-            if raw is None:
-                raise RegistryRejected(f"MLflow does not support the endpoint {endpoint}.")
-            document = parse_json_object(raw, endpoint)
-            digest = blake2b(raw, digest_size=16).hexdigest()
-            return ListPage(document, digest, to_text(document.get("next_page_token")))
-
-        return ask
-
-    def _get_object(self, endpoint: str, params: dict[str, str]) -> dict[str, Any] | None:
-        raw = self.transport.get(f"{_API}/{endpoint}", params)
-        return None if raw is None else parse_json_object(raw, endpoint)
-
-    def _get_visible(
-        self, endpoint: str, params: dict[str, str], key: str
-    ) -> dict[str, Any] | None:
-        try:
-            document = self._get_object(endpoint, params)
-        except RegistryObjectNotVisible:
-            return None
-        return None if document is None else _require_object(document, key)
+        self.api.post("model-versions/set-tag", body)
 
     def _search_runs(self, ids: Sequence[str], experiments: list[str]) -> dict[str, RemoteRun]:
         quoted = ",".join(f"'{run_id}'" for run_id in ids)
@@ -378,24 +297,10 @@ class MlflowRegistry:
             "run_view_type": "ALL",
             "max_results": len(ids),
         }
-        runs = [
-            parse_run(row)
-            for response in iter_pages(self._build_page_fetcher("runs/search", params, post=True))
-            for row in get_object_list(response.document, "runs")
-        ]
+        runs = map(parse_run, self.api.iter_rows("runs/search", params, "runs", post=True))
         return {run.run_id: run for run in runs}
 
     def _list_experiment_ids(self) -> list[str]:
         params = {"max_results": 10_000, "view_type": "ALL"}
-        return [
-            to_text(row.get("experiment_id"))
-            for response in iter_pages(self._build_page_fetcher("experiments/search", params))
-            for row in get_object_list(response.document, "experiments")
-        ]
-
-
-def _require_object(document: dict[str, Any] | None, key: str) -> dict[str, Any]:
-    inner = (document or {}).get(key)
-    if not isinstance(inner, dict):
-        raise RegistryUnavailable(f"MLflow's response does not contain a {key.replace('_', ' ')}.")
-    return inner
+        rows = self.api.iter_rows("experiments/search", params, "experiments")
+        return [to_text(row.get("experiment_id")) for row in rows]

@@ -58,7 +58,7 @@ def list_version_files(transport: Transport, version: VersionLocation) -> list[R
     errors: list[RegistryObjectNotVisible | RegistryServerError] = []
     for open_listing in _get_lister_factories(version):
         try:
-            return _walk(open_listing(transport, version))
+            return walk_folders(open_listing(transport, version))
         except _OutsideRoot:
             continue
         except (RegistryObjectNotVisible, RegistryServerError) as error:
@@ -195,7 +195,8 @@ def _build_lister(artifact_root: _ArtifactRoot, uri: str) -> FolderLister:
     return list_folder
 
 
-def _walk(list_folder: FolderLister) -> list[RemoteFile]:
+def walk_folders(list_folder: FolderLister) -> list[RemoteFile]:
+    """Return all files, sorted by path."""
     files: list[RemoteFile] = []
     folders, entry_count = [("", 0)], 0
     while folders:

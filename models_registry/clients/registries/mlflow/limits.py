@@ -7,6 +7,13 @@ Source: MLflow 3.17, ``utils/server_info.py``, ``store/workspace_aware_mixin.py`
 import re
 from typing import Final, NamedTuple
 
+from models_registry.models.managed_service import DATABRICKS_DOMAINS, identify_service
+
+CI_RECIPE: Final = (
+    "Download the model in CI, and register it with its metrics: gatehouse register ./model "
+    "--kind model --name NAME --version VERSION --uri URI --report metrics.json --report-kind metrics"
+)
+
 
 class Limit(NamedTuple):
     """An unsupported feature.
@@ -35,31 +42,52 @@ LIMITS: Final = (
         b"legacy workspace model registry is disabled",
         "/api/2.1/unity-catalog/models",
         "registered_models",
-        "This server keeps its models in Unity Catalog. Gatehouse does not support Unity Catalog. "
-        "Register the model versions from CI instead.",
+        "This server keeps its models in Unity Catalog. For Databricks, enter the workspace's own "
+        "address as the URL, and this one as the custom endpoint. Gatehouse does not support the "
+        f"open source Unity Catalog. {CI_RECIPE}",
     ),
 )
 
 _HOST: Final = r"(https?://)?([^/]*\.)?({})\.?([:/?#]|$)"
-_MANAGED_SERVICES: Final = {
-    "Databricks": (
+_OTHER_ADDRESSES: Final = (
+    (
         r"databricks(-uc)?(://|$)",
-        r"databricks\.(com|us|azure\.(us|cn))|azuredatabricks\.net",
+        DATABRICKS_DOMAINS,
+        "Enter the address of the Databricks workspace, such as https://NAME.cloud.databricks.com.",
     ),
-    "Azure ML": ("azureml:", r"azureml\.ms|ml\.azure\.(com|us|cn)"),
-    "SageMaker": (r"arn:aws[\w-]*:sagemaker:", r"sagemaker\.aws|sagemaker\.[\w-]+\.app\.aws"),
-    # On any host: https://docs.gitlab.com/17.6/user/project/ml/experiment_tracking/mlflow_client
-    "GitLab": (r".*/api/v4/projects/[^/]+/ml/mlflow(/|$)", r"gitlab\.com"),
-}
-"""The patterns of each service's tracking URIs and domains."""
+    (
+        r"arn:[\w-]*:sagemaker:",
+        r"sagemaker\.aws|sagemaker\.[\w-]+\.app\.aws",
+        (
+            "Enter the ARN of the SageMaker tracking server or MLflow app, such as "
+            "arn:aws:sagemaker:REGION:ACCOUNT:mlflow-tracking-server/NAME."
+        ),
+    ),
+    (
+        "azureml:",
+        r"azureml\.ms|ml\.azure\.(com|us|cn)",
+        f"Gatehouse does not support MLflow on Azure ML. {CI_RECIPE}",
+    ),
+    (
+        # On any host: https://docs.gitlab.com/17.6/user/project/ml/experiment_tracking/mlflow_client
+        r".*/api/v4/projects/[^/]+/ml/mlflow(/|$)",
+        r"gitlab\.com",
+        f"Gatehouse does not support MLflow on GitLab. {CI_RECIPE}",
+    ),
+    (
+        "uc:",
+        r"unitycatalog\.io",
+        f"Gatehouse does not support the open source Unity Catalog. {CI_RECIPE}",
+    ),
+)
+"""The patterns of each service's tracking URIs and domains, and what to do instead."""
 
 
-def describe_managed_service(url: str) -> str:
-    """Return a message if the tracking URI belongs to a managed service, or an empty string."""
-    for service, (uri, domains) in _MANAGED_SERVICES.items():
-        if re.match(f"{uri}|{_HOST.format(domains)}", url.strip(), re.IGNORECASE):
-            return (
-                f"Gatehouse does not support MLflow on {service}. Connect an open source MLflow "
-                "server, or register the model versions from CI."
-            )
+def describe_unsupported_address(address: str) -> str:
+    """Return a message if Gatehouse cannot use the address of a managed service as it is."""
+    if identify_service(address):
+        return ""
+    for uri, domains, message in _OTHER_ADDRESSES:
+        if re.match(f"{uri}|{_HOST.format(domains)}", address.strip(), re.IGNORECASE):
+            return message
     return ""

@@ -15,6 +15,8 @@ from typing import Any, Final
 from models_registry.clients.base import RegistryUnavailable
 
 MAX_CONCURRENT_REQUESTS: Final = 4
+MAX_PAGES: Final = 10_000
+"""Ends a listing that has a new token on every page."""
 
 
 @dataclass(frozen=True)
@@ -47,7 +49,7 @@ def iter_pages(ask: PageFetcher, token: str = "") -> Iterator[ListPage]:
     """Yield pages sequentially, starting at ``token``.
 
     Raises:
-        RegistryUnavailable: A page token repeats.
+        RegistryUnavailable: Pagination does not terminate.
     """
     seen_tokens = {token}
     while True:
@@ -59,6 +61,10 @@ def iter_pages(ask: PageFetcher, token: str = "") -> Iterator[ListPage]:
         if token in seen_tokens:
             raise RegistryUnavailable(
                 "MLflow pagination does not terminate: a page token was repeated."
+            )
+        if len(seen_tokens) >= MAX_PAGES:
+            raise RegistryUnavailable(
+                f"MLflow pagination does not terminate: a list has more than {MAX_PAGES} pages."
             )
         seen_tokens.add(token)
 

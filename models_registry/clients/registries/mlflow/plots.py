@@ -24,13 +24,12 @@ from models_registry.clients.registries.mlflow.attribution import (
     LoggedModel,
     merge_parameter_search,
 )
-from models_registry.clients.registries.mlflow.files import MAX_RUN_FOLDERS, list_run_files
+from models_registry.clients.registries.mlflow.files import MAX_RUN_FOLDERS
 from models_registry.clients.registries.mlflow.measurements import (
     TrackingServer,
     fetch_other_models,
 )
 from models_registry.clients.registries.mlflow.parsing import is_safe_id, parse_epoch_millis
-from models_registry.clients.registries.mlflow.transport import Transport
 from models_registry.clients.values import get_object_list, to_text
 
 MAX_RUNS: Final = 10
@@ -47,15 +46,11 @@ _SERIES_IMAGE: Final = re.compile(
 
 class EvaluationServer(TrackingServer, Protocol):
     def evaluation_runs(self, model_id: str) -> list[RemoteRun]: ...
+    def run_files(self, run_id: str) -> tuple[list[RemoteFile], bool]: ...
 
 
 def list_plots(
-    server: EvaluationServer,
-    transport: Transport,
-    run_id: str,
-    model_id: str,
-    *,
-    is_run_shared: bool,
+    server: EvaluationServer, run_id: str, model_id: str, *, is_run_shared: bool
 ) -> PlotListing:
     model, listing = server.logged_model(model_id), PlotListing()
     run_id = (model and model.run_id) or run_id
@@ -67,7 +62,7 @@ def list_plots(
         if (run := server.run(pk)) is None:
             listing.remarks.append(f"Cannot read run {pk[:8]}, so its plots are unknown.")
             continue
-        plots = _list_images(transport, run, values[pk], listing.remarks)
+        plots = _list_images(server, run, values[pk], listing.remarks)
         if plots and (
             (is_run_shared and pk == run_id) or _is_shared(server, run, model, values[pk])
         ):
@@ -103,10 +98,10 @@ def _find_values_by_run(
 
 
 def _list_images(
-    transport: Transport, run: RemoteRun, values: Sequence[Metric], remarks: list[str]
+    server: EvaluationServer, run: RemoteRun, values: Sequence[Metric], remarks: list[str]
 ) -> list[RemotePlot]:
     try:
-        files, is_complete = list_run_files(transport, run.run_id)
+        files, is_complete = server.run_files(run.run_id)
     except (RegistryRejected, RegistryServerError) as error:
         remarks.append(f"Cannot list the plots of run {run.run_id[:8]}. {error.sentence}")
         return []

@@ -85,10 +85,10 @@ def test_second_project_cannot_deploy_the_same_alias(team, fake_mlflow):
 
 def test_connection_test_and_sync_name_a_managed_service(team):
     # As an earlier release stored it. Without a host and a secret, nothing can be contacted.
-    Registry.objects.update(tracking_url="databricks", credentials="payments.missing")
-    with pytest.raises(PermanentError, match="does not support MLflow on Databricks"):
+    Registry.objects.update(tracking_url="azureml://risk", credentials="payments.missing")
+    with pytest.raises(PermanentError, match="does not support MLflow on Azure ML"):
         EXECUTOR.test(team.scenario.production.target)
-    assert "does not support MLflow on Databricks" in team.model_project.sync().sentence
+    assert "does not support MLflow on Azure ML" in team.model_project.sync().sentence
 
 
 @pytest.mark.parametrize(("workspace", "is_taken"), [("default", True), ("lending", False)])

@@ -1,4 +1,4 @@
-"""What a sync needs from higher layers. See ``common.hooks``."""
+"""What the model registry needs from higher layers. See ``common.hooks``."""
 
 from collections.abc import Callable
 from typing import Final
@@ -10,6 +10,10 @@ EnvironmentFinder = Callable[[list[Environment]], dict[int, list[Environment]]]
 """Returns those of the environments that run each artifact version, by its ID."""
 
 VERSION_ENVIRONMENTS: Final = Hook[EnvironmentFinder]("version environments")
+
+VersionFinder = Callable[[int], set[int]]
+VERSIONS_IN_USE: Final = Hook[VersionFinder]("versions in use")
+"""Returns the IDs of the artifact versions that are requested or deployed, given a project's ID."""
 
 CardPreparer = Callable[[list[int]], None]
 MODEL_CARDS: Final = Hook[CardPreparer]("model cards")

@@ -1,0 +1,1 @@
+"""Models in Databricks Unity Catalog."""

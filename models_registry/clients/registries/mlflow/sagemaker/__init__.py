@@ -1,0 +1,1 @@
+"""SageMaker's managed MLflow."""
