@@ -30,7 +30,7 @@ ready = $(found_python) requirements/install.py
 .PHONY: help base dev mlflow run run-mlflow stop test test-slow test-all test-mlflow coverage lint format schema bench \
 	test-cluster soak drills lock audit reset test-integration test-sandbox test-programs test-system test-browser \
 	test-connectors test-faults test-upgrades test-journeys test-smoke test-argocd test-serving test-image \
-	test-runners
+	test-runners test-managed-mlflow
 
 help:  ## List the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -94,11 +94,21 @@ test-journeys: dev  ## Run the user journeys, which start from an empty installa
 	@$(found_python) requirements/install_separate.py mlflow
 	@MLFLOW_PYTHON="$(CURDIR)/.venv-mlflow/bin/python" $(pytest) tests/journeys
 
-# act opens a socket to a public address at its start, so everything runs in a network with only loopback.
+# Runs the rest of the command in a network with only loopback.
+isolated = PATH="$$PATH:/usr/sbin" TEST_NETWORK_NAMESPACE=1 \
+	unshare --net $$([ "$$(id -u)" = 0 ] || echo --map-current-user --keep-caps) \
+	sh -c 'ip link set lo up && exec "$$@"' sh
+
+# act opens a socket to a public address at its start.
 test-runners: dev  ## Run the generated pipelines in act and gitlab-ci-local, with twenty releases (Linux)
-	@PATH="$$PATH:/usr/sbin" TEST_NETWORK_NAMESPACE=1 \
-	  unshare --net $$([ "$$(id -u)" = 0 ] || echo --map-current-user --keep-caps) \
-	  sh -c 'ip link set lo up && exec "$$@"' sh $(pytest) -n $(WORKERS) tests/runners
+	@$(isolated) $(pytest) -n $(WORKERS) tests/runners
+
+# The makers' clients look for credentials at cloud metadata addresses.
+test-managed-mlflow: dev  ## Compare with Databricks' and SageMaker's MLflow clients, on simulations (Linux)
+	@for name in mlflow sagemaker-mlflow; do $(found_python) requirements/install_separate.py $$name || exit 1; done
+	@MLFLOW_PYTHON="$(CURDIR)/.venv-mlflow/bin/python" \
+	  SAGEMAKER_MLFLOW_PYTHON="$(CURDIR)/.venv-sagemaker-mlflow/bin/python" \
+	  $(isolated) $(pytest) tests/managed_mlflow
 
 # $(call in_turn,TARGETS,VARIABLES): runs one target after the other. A failure does not stop the rest.
 in_turn = unset KUBECONFIG; $(MAKE) --no-print-directory --keep-going --jobs 1 KUBECONFIG= $(2) $(1) \
@@ -108,7 +118,7 @@ test-smoke:  ## Run the first journey, and one test each with real MLflow and Ku
 	+@$(call in_turn,test-journeys test-mlflow test-cluster,MARKER=smoke WORKERS=0 MLFLOW_VENVS=mlflow)
 
 LANES = test test-integration test-connectors test-sandbox test-programs test-system test-browser test-faults \
-	test-upgrades test-journeys test-runners test-mlflow test-cluster test-argocd test-serving test-image
+	test-upgrades test-journeys test-runners test-mlflow test-managed-mlflow test-cluster test-argocd test-serving test-image
 # ALONGSIDE names more targets, such as lint.
 ALONGSIDE ?=
 test-all:  ## Run every lane, one after the other
@@ -215,6 +225,7 @@ lock: dev  ## Regenerate the lock files from requirements/*.in
 	  && $(call locked,devkit,base.in devkit.in --constraint base.lock) \
 	  && $(call locked,dev,dev.in) && $(call locked,mlflow,mlflow.in) && $(call locked,peers,peers.in) \
 	  && $(call locked,model-tools,model-tools.in) && $(call locked,audit,audit.in) \
+	  && $(call locked,sagemaker-mlflow,sagemaker-mlflow.in) \
 	  && ! grep -n '://' *.lock
 
 # devkit.lock includes the production packages. With --strict, a package that was not looked up fails too.

@@ -36,6 +36,7 @@ jobs:
           - test-journeys
           - test-runners
           - test-mlflow
+          - test-managed-mlflow
           - test-cluster
           - test-argocd
           - test-serving
@@ -59,8 +60,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # Ubuntu restricts the user namespaces in which the runners are isolated.
-      - if: matrix.target == 'test-runners'
+      # Ubuntu restricts the user namespaces in which these lanes are isolated.
+      - if: matrix.target == 'test-runners' || matrix.target == 'test-managed-mlflow'
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.target }}
         env:

@@ -22,6 +22,7 @@ LANES = {
     "journeys": "an empty installation, with a browser and the CLI",
     "runners": "generated pipelines in act and gitlab-ci-local",
     "mlflow": "a real MLflow server and model tools",
+    "managed-mlflow": "simulations of Databricks and SageMaker, with their makers' clients",
     "cluster": "a real Kubernetes API server",
     "argocd": "GitOps deployments that real Argo CD applies",
     "serving": "journeys from MLflow to Kubernetes, Helm and Argo CD",
@@ -36,6 +37,7 @@ _LANES_BY_DIRECTORY = {
     "faults": "faults",
     "image": "image",
     "journeys": "journeys",
+    "managed_mlflow": "managed-mlflow",
     "runners": "runners",
     "serving": "serving",
 }
@@ -46,6 +48,7 @@ _CONNECTOR_DIRECTORIES = (
     "tests/integrations/github_app/",
     "tests/integrations/notifications/",
     "tests/integrations/tickets/",
+    "tests/models_registry/managed/",
     "tests/models_registry/registries/",
     "tests/models_registry/retraining/",
 )
