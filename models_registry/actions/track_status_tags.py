@@ -7,6 +7,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.integrity.restores import get_restore_blocker
+from common.governance import Safeguard, governed
 from common.leases import Lease
 from common.retries import backoff
 from models_registry.clients.base import RegistryError, RegistryRejected
@@ -36,6 +37,7 @@ def renew_status_tags(row: StatusTagSync) -> None:
     _lease(row).renew()
 
 
+@governed(Safeguard.SYSTEM_ONLY)
 @transaction.atomic(durable=True)
 def mark_tags_written(version: ModelVersion) -> None:
     """Have the next sync read the version's tags, even from a registry whose lists have none."""

@@ -54,6 +54,9 @@ TABLES_WITH_DELETES = {
 
 REVIEWED = {
     "trigger_kind_is_known": "It only accepts one more kind.",
+    "models_registry_registry_needs_an_event": (
+        "It covers more columns. The previous release writes only workspace, together with an event."
+    ),
     "deployments_target_reconciler_cluster_i_8b6b7018_fk_deploymen": (
         "Only this release sets the column, and a cluster that a target uses must not be deleted."
     ),
