@@ -151,23 +151,25 @@ class RegistryForm(forms.Form):
             del self.fields["webhook_secret"]
         if not product.has_workspaces:
             del self.fields["workspace"]
-        if product.has_managed_services:
-            self._recognize_service()
-        else:
-            del self.fields["endpoint_url"]
-
-    def _recognize_service(self) -> None:
-        field = self.fields["tracking_url"]
-        field.takes_arn = True  # type: ignore[attr-defined]
         source = self.data if self.is_bound else self.initial
         address = source.get("tracking_url", "").strip()
+        if product.has_managed_services:
+            self._recognize_service(address)
+        else:
+            del self.fields["endpoint_url"]
+        self._recognize_unsupported_service(address)
+
+    def _recognize_service(self, address: str) -> None:
+        self.fields["tracking_url"].takes_arn = True  # type: ignore[attr-defined]
         self.service = identify_service(address) or identify_service(f"https://{address}")
         self.fields["models"].widget.service = self.service
-        # Some services have tracking URIs that are not URLs.
+
+    def _recognize_unsupported_service(self, address: str) -> None:
+        """Some services have tracking URIs that are not URLs."""
         entered = Registry(tracking_url=address, service=self.service)
         self.unsupported = self.product.describe_unsupported(entered)
         if self.unsupported:
-            field.error_messages["invalid"] = self.unsupported
+            self.fields["tracking_url"].error_messages["invalid"] = self.unsupported
 
     def clean_tracking_url(self) -> str:
         """An existing registry may keep a URL that an earlier release accepted."""

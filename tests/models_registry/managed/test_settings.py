@@ -57,6 +57,11 @@ def test_form_explains_the_service_before_it_connects(admin):
     assert "ACCESS_KEY_ID" in admin.post(LIST, {"tracking_url": SERVER_ARN}).text
 
 
+def test_form_for_model_packages_sends_an_mlflow_arn_to_the_right_form(admin):
+    fields = {"name": "main", "tracking_url": SERVER_ARN, "credentials_value": "a:b"}
+    assert "Add it as an MLflow registry" in admin.post(f"{NEW}?kind=sagemaker", fields).text
+
+
 def test_form_lists_models_and_tests_the_connection(admin, fields, server):
     assert f'value="{MODEL}"' in admin.post(LIST, fields).text
     assert "has every privilege" in admin.post(LIST, {**fields, "test_connection": 1}).text

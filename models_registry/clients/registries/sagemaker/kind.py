@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 from models_registry.clients.base import ModelRegistry
 from models_registry.errors import InvalidRegistry
 from models_registry.models import Registry
+from models_registry.models.managed_service import parse_server_arn
 from models_registry.models.registry_kind import RegistryKind
 
 _REGION: Final = re.compile(r"[./]([a-z]{2,4}(?:-[a-z]+)+-\d+)(?:\.|$)")
@@ -22,6 +23,11 @@ class SageMaker(RegistryKind):
     needs_credentials = True
     authenticates_creator = True
     approved_stage = "Approved"
+
+    def describe_unsupported(self, registry: Registry) -> str:
+        if parse_server_arn(registry.tracking_url):
+            return "This ARN names a SageMaker MLflow server. Add it as an MLflow registry."
+        return ""
 
     def validate(self, registry: Registry) -> None:
         """Require a region."""
