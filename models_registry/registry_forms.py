@@ -1,5 +1,6 @@
 """The forms for a registry's settings, in which models are chosen from the registry's list."""
 
+import re
 from collections.abc import Sequence
 from typing import Any, Final
 
@@ -33,6 +34,8 @@ from models_registry.models.registry import DEFAULT_WORKSPACE
 from models_registry.models.registry_kind import RegistryKind
 
 _CONNECTION_FIELDS = ("tracking_url", "endpoint_url", "workspace", "credentials")
+_VARIABLE_NAME: Final = re.compile(r"^(export\s+)?\w+\s*=\s*")
+_SURROUNDING_CHARACTERS: Final = " \t\r\n\xa0\u200b\ufeff\"'`\u2018\u2019\u201c\u201d"
 _SERVICE_REMARKS: Final[dict[str, str]] = {
     ManagedService.DATABRICKS: "Moving an alias does not update a Databricks serving endpoint.",
     ManagedService.SAGEMAKER: "Moving an alias does not update a SageMaker endpoint.",
@@ -77,10 +80,10 @@ class _AddressField(URLFormField):
     takes_arn = False
 
     def clean(self, value: Any) -> Any:
-        address = (value or "").strip()
+        address = _extract_address(value or "")
         if self.takes_arn and identify_service(address) == ManagedService.SAGEMAKER:
             return address
-        return super().clean(value)
+        return super().clean(address)
 
 
 class _PatternsField(TextListField):
@@ -152,7 +155,7 @@ class RegistryForm(forms.Form):
         if not product.has_workspaces:
             del self.fields["workspace"]
         source = self.data if self.is_bound else self.initial
-        address = source.get("tracking_url", "").strip()
+        address = _extract_address(source.get("tracking_url", ""))
         if product.has_managed_services:
             self._recognize_service(address)
         else:
@@ -276,6 +279,12 @@ class NewRegistryForm(RegistryForm):
     )
 
     field_order = ("name",)
+
+
+def _extract_address(pasted: str) -> str:
+    """An address is often copied from code, with its variable name and quotes."""
+    value = _VARIABLE_NAME.sub("", pasted.strip(_SURROUNDING_CHARACTERS))
+    return value.strip(_SURROUNDING_CHARACTERS).rstrip("/")
 
 
 def _join_patterns(names: Sequence[str], patterns: str) -> str:

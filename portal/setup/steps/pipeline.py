@@ -60,7 +60,7 @@ class PipelineStep(SetupStep):
                 links=[(page, "View pipeline")],
             )
         if state.is_model_path and not state.has_ci_credential:
-            message = "Optional. Models need no pipeline, but your service's code does."
+            message = "Optional. A model from a registry needs no pipeline, but code does."
             return StepProgress(messages=[message] if state.policies else [], is_optional=True)
         if not state.has_ci_credential:
             return StepProgress()

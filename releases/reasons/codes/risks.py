@@ -301,6 +301,11 @@ class Risk(ReasonCode):
         *_READ_MODEL,
     )
     METRIC_WARNING = "metric_warning", "The model's metrics have a warning.", *_READ_MODEL
+    UNHASHED_MODEL = (
+        "unhashed_model",
+        "The model's digest does not cover its files.",
+        *_READ_MODEL,
+    )
     INPUT_SCHEMA = (
         "input_schema",
         "The model's inputs or outputs changed.",

@@ -27,7 +27,12 @@ def check_quarantines(context: ChangeContext) -> Iterator[Reason]:
 def check_registry_records(context: ChangeContext) -> Iterator[Reason]:
     requested, code = {version.pk for version in context.versions}, Blocker.MODEL_UNAVAILABLE
     for row in (row for pk, row in context.models.records.items() if pk in requested):
-        if row.mismatch:
+        if row.has_problem(VersionProblem.UNREADABLE_FILES):
+            yield code("{problem}", problem=row.mismatch).with_advice(
+                "Check the registry's credentials and its file storage. Gatehouse tries again "
+                "automatically. If the files are lost, use another version."
+            )
+        elif row.mismatch:
             yield _advise_replacement(context, code("{problem}", problem=row.mismatch))
         elif row.gone_at is not None:
             reason = code(

@@ -6,7 +6,7 @@ from django.urls import reverse
 
 from catalog.models import ArtifactVersion
 from common.text_lists import join_first
-from models_registry.models import ModelVersion
+from models_registry.models import DigestBasis, ModelVersion
 from models_registry.models.problems import VersionProblem
 from releases.context.change import ChangeContext
 from releases.context.models import ModelFacts
@@ -104,6 +104,11 @@ def _find_in_registry(version: ArtifactVersion, record: ModelVersion) -> Iterato
         )
     for warning in record.metric_remarks:
         yield Risk.METRIC_WARNING("{version}: {warning}", version=version, warning=warning)
+    if record.digest_basis == DigestBasis.RECORD:
+        yield Risk.UNHASHED_MODEL(
+            "The files of {version} were not hashed, so a change to them would go unnoticed.",
+            version=version,
+        )
     if record.git_dirty:
         yield Risk.UNCOMMITTED_CODE(
             "{version} was trained with uncommitted code changes.", version=version

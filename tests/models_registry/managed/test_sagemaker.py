@@ -1,14 +1,17 @@
 """The ways in which SageMaker's MLflow differs from the open source server."""
 
 import pytest
+from django.utils import timezone
+from werkzeug.wrappers import Response
 
 from deployments.delivery.references import build_reference
 from deployments.executors.alias.executor import EXECUTOR
 from deployments.executors.port import PermanentError
 from models_registry.clients.connection import connect
 from models_registry.clients.registries.mlflow.services import build_client
-from models_registry.models import Registry
-from tests.models_registry.managed.scenario import MODEL, connect_project
+from models_registry.models import ModelVersion, Registry
+from tests.models_registry.managed.scenario import MODEL, connect_project, train
+from tests.models_registry.metrics.scenario import get_risks
 from tests.support.aws import KEY_ID, REGION, SECRET
 from tests.support.fake_sagemaker_mlflow import APP_ARN, SERVER_ARN
 
@@ -75,6 +78,40 @@ def test_denied_bucket_gives_a_metadata_digest_with_the_reason(project, server):
     project.sync()
     version = project.version(MODEL, 1)
     assert (version.digest_basis, "AccessDenied" in version.digest_sentence) == ("record", True)
+
+
+@pytest.mark.reasons("unhashed_model")
+def test_approvers_learn_that_the_files_were_not_hashed(team, server, anna):
+    server.revoked.add("s3:GetObject")
+    train(anna)
+    team.model_project.sync()
+    server.revoked.clear()
+    assert "were not hashed" in get_risks(team.scenario.submit(team.version(4)))["unhashed_model"]
+    assert "unhashed_model" not in get_risks(team.request(3))
+
+
+@pytest.mark.parametrize("path", ["model.skops", ""], ids=["download", "listing"])
+def test_key_that_expires_at_s3_postpones_the_import(project, server, path):
+    def expire(request):
+        is_listing = "prefix" in request.args
+        if request.path.endswith(path) if path else is_listing:
+            return Response("<Error><Code>ExpiredToken</Code></Error>", 400)
+        return None
+
+    server.rules.append(expire)
+    project.sync()
+    assert not ModelVersion.objects.filter(digest_basis="record").exists()
+    assert "ExpiredToken" in ModelVersion.objects.exclude(digest_sentence="")[0].digest_sentence
+    server.rules.clear()
+    ModelVersion.objects.update(intake_due_at=timezone.now())
+    project.sync()
+    assert set(ModelVersion.objects.values_list("digest_basis", flat=True)) == {"files"}
+
+
+def test_connection_test_says_which_s3_action_it_could_not_test(team, server):
+    server.revoked |= {"s3:ListBucket", "s3:GetObject"}
+    remarks = EXECUTOR.test(team.scenario.production.target).sentence
+    assert ("s3:ListBucket on" in remarks, "s3:GetObject cannot be" in remarks) == (True, True)
 
 
 def test_storage_reference_is_the_bucket(team, server):

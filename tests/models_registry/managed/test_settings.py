@@ -15,6 +15,7 @@ from tests.support.fake_sagemaker_mlflow import APP_ARN, SERVER_ARN
 LIST = "/projects/credit/model-registries/models/"
 NEW = "/projects/credit/new-model-registry/"
 HOST = WORKSPACE.removeprefix("https://")
+SERVER_HOST = "eu-central-1.experiments.sagemaker.aws"
 
 
 @pytest.fixture
@@ -35,7 +36,10 @@ def fields(connection):
         (f"{WORKSPACE}/explore/data/models/a/b?o=123#x", WORKSPACE, "databricks", HOST),
         (f" {HOST.upper()} ", WORKSPACE, "databricks", HOST),
         (f"http://{HOST}:443/", WORKSPACE, "databricks", HOST),
-        (f" {SERVER_ARN}\n", SERVER_ARN, "sagemaker", "eu-central-1.experiments.sagemaker.aws"),
+        (f" {SERVER_ARN}\n", SERVER_ARN, "sagemaker", SERVER_HOST),
+        (f'MLFLOW_TRACKING_URI="{SERVER_ARN}"\u200b', SERVER_ARN, "sagemaker", SERVER_HOST),
+        (f"`{SERVER_ARN}/`", SERVER_ARN, "sagemaker", SERVER_HOST),
+        (f"export DATABRICKS_HOST='{WORKSPACE}'", WORKSPACE, "databricks", HOST),
         (APP_ARN, APP_ARN, "sagemaker", "mlflow.sagemaker.eu-central-1.app.aws"),
         (f"{WORKSPACE}.example.com", f"{WORKSPACE}.example.com", "", f"{HOST}.example.com"),
     ],
@@ -118,3 +122,22 @@ def test_workspace_url_of_0_6_0_keeps_its_imported_models(
     registry = Registry.objects.get()
     assert registry.service == service
     assert ("add the workspace" in registry.product.describe_unsupported(registry)) == has_models
+
+
+@pytest.mark.browser
+@pytest.mark.slow
+def test_pasted_secret_does_not_follow_a_changed_address(
+    transactional_db, admin, fields, fake_mlflow, page, live_server
+):
+    cookie = admin.cookies["sessionid"].value
+    page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
+    page.goto(NEW)
+    for name, value in fields.items():
+        page.locator(f"[name={name}]").fill(value)
+        page.keyboard.press("Tab")
+    page.get_by_label(MODEL).wait_for()
+    with page.expect_request(f"**{LIST}*") as listing:
+        page.get_by_label("Custom endpoint").fill(fake_mlflow.url)
+        page.keyboard.press("Tab")
+    assert "credentials_value" not in listing.value.post_data
+    page.get_by_text("Enter the registry's URL and credentials").wait_for()

@@ -130,6 +130,7 @@ def test_unreadable_files_block_the_deployment_until_they_are_back(queued, fake_
         if fault == "deleted"
         else f"Cannot verify the files of {MODEL} 1."
     )
+    assert ("Gatehouse tries again" in request.blocking[0]) == (fault != "deleted")
     assert not request.deployments.exists()
 
     fake_mlflow.faults.clear()

@@ -27,7 +27,7 @@ class Mlflow(RegistryKind):
         "The tracking server, such as https://mlflow.example.com. Or paste a Databricks workspace's "
         "address or a SageMaker MLflow ARN; these two were tested only against a simulation."
     )
-    credentials_help = "a token or user:password"
+    credentials_help = "a token, user:password, or the credentials of a managed service"
     pattern_help = "Also import the models that match, including future ones: credit-*, fraud-*."
     has_webhooks = True
     has_workspaces = True

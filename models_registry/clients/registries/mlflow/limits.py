@@ -60,7 +60,8 @@ _OTHER_ADDRESSES: Final = (
         r"sagemaker\.aws|sagemaker\.[\w-]+\.app\.aws",
         (
             "Enter the ARN of the SageMaker tracking server or MLflow app, such as "
-            "arn:aws:sagemaker:REGION:ACCOUNT:mlflow-tracking-server/NAME."
+            "arn:aws:sagemaker:REGION:ACCOUNT:mlflow-tracking-server/NAME. Only the partitions "
+            "aws and aws-us-gov are supported."
         ),
     ),
     (

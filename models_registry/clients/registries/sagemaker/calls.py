@@ -3,15 +3,31 @@
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Final
 
 from common.aws import AwsError, convert_errors
 from models_registry.clients.base import (
+    CredentialsRejected,
     RegistryObjectNotVisible,
     RegistryRejected,
     RegistryUnavailable,
 )
 from models_registry.clients.per_model import MAX_PAGES
+
+KEY_ERROR_CODES: Final = frozenset(
+    {
+        "ExpiredToken",
+        "ExpiredTokenException",
+        "InvalidAccessKeyId",
+        "InvalidSignatureException",
+        "InvalidToken",
+        "RequestTimeTooSkewed",
+        "SignatureDoesNotMatch",
+        "TokenRefreshRequired",
+        "UnrecognizedClientException",
+    }
+)
+"""They concern the key or its signature, and say nothing about the requested object."""
 
 
 class Missing(RegistryObjectNotVisible):
@@ -27,6 +43,8 @@ def registry_errors() -> Iterator[None]:
     except AwsError as error:
         if error.is_transient:
             raise RegistryUnavailable(error.message) from error
+        if error.code in KEY_ERROR_CODES:
+            raise CredentialsRejected(error.message) from error
         # SageMaker has no error code for a missing group or package.
         is_missing = error.code.startswith("Validation") and re.search(
             "does not exist|not found", error.message

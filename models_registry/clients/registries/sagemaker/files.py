@@ -6,17 +6,28 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any, Final
 
+import requests
+
 from models_registry.clients.base import (
     MAX_FILES,
+    CredentialsRejected,
+    RegistryError,
     RegistryObjectNotVisible,
     RegistryRejected,
+    RegistryUnavailable,
     RemoteFile,
 )
 from models_registry.clients.http import HttpClient
-from models_registry.clients.registries.sagemaker.calls import paginate, registry_errors
+from models_registry.clients.registries.sagemaker.calls import (
+    KEY_ERROR_CODES,
+    paginate,
+    registry_errors,
+)
 
 _WHOLE_OBJECT_SHA256: Final = re.compile(r"[A-Za-z0-9+/]{43}=")
 """A multipart upload's checksum is computed over its parts' checksums, and ends with ``-N``."""
+_ERROR_CODE: Final = re.compile(rb"<Code>(\w{1,60})</Code>")
+_MAX_ERROR_BYTES: Final = 1024
 
 
 def list_files(s3: Any, uri: str) -> list[RemoteFile]:
@@ -45,7 +56,20 @@ def read_file(s3: Any, uri: str, path: str) -> Iterator[bytes]:
         raise RegistryObjectNotVisible(f"The model has no file {path}.")
     with registry_errors():
         url = s3.generate_presigned_url("get_object", {"Bucket": bucket, "Key": key})
-    return HttpClient("S3", url).stream(url)
+    return HttpClient("S3", url, explain=_explain_failure).stream(url)
+
+
+def _explain_failure(response: requests.Response) -> RegistryError | None:
+    """S3 answers HTTP 400 or 403 to failures that a retry or a new key resolves."""
+    match = _ERROR_CODE.search(next(response.iter_content(_MAX_ERROR_BYTES), b""))
+    code = match[1].decode() if match else ""
+    if code in KEY_ERROR_CODES:
+        return CredentialsRejected(
+            f"S3 rejected the access key ({code}). Check the registry's secret."
+        )
+    if code == "RequestTimeout":
+        return RegistryUnavailable("The request to S3 timed out.")
+    return None
 
 
 def _describe_object(s3: Any, bucket: str, key: str) -> RemoteFile:

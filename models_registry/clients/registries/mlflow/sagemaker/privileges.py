@@ -106,15 +106,17 @@ def _check_files(client: "SageMakerMlflowRegistry", report: PrivilegeReport) -> 
     if location is None:
         report.remarks.append("No chosen model has a version with which to test access to S3.")
         return
-    action = "s3:ListBucket"
+    action, untested = "s3:ListBucket", " Without it, s3:GetObject cannot be tested."
     try:
         files = client.files(location)
-        action = "s3:GetObject"
+        action, untested = "s3:GetObject", ""
         for file in files[:1]:
             next(client.read(location, file.path), None)
+    except CredentialsRejected:
+        raise
     except RegistryRejected as error:
         report.remarks.append(
-            f"{action} on {location.uri} is missing. File digests and plots need it. "
+            f"{action} on {location.uri} is missing. File digests and plots need it.{untested} "
             f"{error.sentence}"
         )
     except RegistryError as error:
