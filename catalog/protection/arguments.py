@@ -57,10 +57,16 @@ def decode(value: Any) -> Any:
             return datetime.fromisoformat(text)
         case {"dataclass": stored_name, "fields": values}:
             # Older rows store a dotted path that ends in the name.
-            instance: object = object.__new__(_dataclasses[stored_name.rpartition(".")[2]])
-            for name, item in values.items():
-                object.__setattr__(instance, name, decode(item))
-            return instance
+            return _decode_dataclass(_dataclasses[stored_name.rpartition(".")[2]], values)
         case {"items": items}:
             return {key: decode(item) for key, item in items}
     return value
+
+
+def _decode_dataclass(cls: type, values: Mapping[str, Any]) -> object:
+    """Set the fields in their declared order, which PostgreSQL does not keep and a diff depends on."""
+    declared = [field.name for field in fields(cls) if field.name in values]
+    instance: object = object.__new__(cls)
+    for name in dict.fromkeys([*declared, *values]):
+        object.__setattr__(instance, name, decode(values[name]))
+    return instance
