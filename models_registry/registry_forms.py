@@ -205,7 +205,8 @@ class RegistryForm(forms.Form):
         except (InvalidInput, RegistryError) as error:
             widget.message = f"Cannot list the models, so enter a name pattern. {error}"
             return []
-        widget.message = "" if widget.names else "There are no models yet, so enter a name pattern."
+        if not widget.names:
+            widget.message = "The account sees no models yet, so enter a name pattern."
         names: Sequence[str] = widget.names
         return names
 

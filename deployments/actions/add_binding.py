@@ -15,7 +15,7 @@ from common.governance import Safeguard, governed
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.serving import ServingMode
-from deployments.delivery.references import SCHEMES
+from deployments.delivery.references import SCHEMES, describe_unusable_form
 from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes.workloads import WORKLOADS, WorkloadBindingType
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
@@ -103,6 +103,8 @@ def _bind_variable(target: Target, artifact: Artifact, spec: BindingSpec) -> Mod
     settings = {name: str(getattr(spec, name)) for name in ModelBinding.SETTINGS}
     binding = ModelBinding(pk=0, artifact_name=artifact.name, **settings)
     check_model_binding(binding, target)
+    if error := describe_unusable_form(artifact, binding.reference):
+        raise InvalidTarget.for_field("reference", error)
     _check_unique_name(binding, target)
     return save_model_binding(binding, target)
 

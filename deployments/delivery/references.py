@@ -54,14 +54,11 @@ def build_reference(version: ArtifactVersion, form: str = ReferenceForm.REGISTRY
     if form == ReferenceForm.VERSION:
         return version.version
     imported = ModelVersion.objects.filter(artifact_version=version)
-    kind, service, name, number, location = imported.values_list(
-        "model__registry__kind", "model__registry__service", "model__name", "number", "download_uri"
-    ).first() or ("", "", "", 0, "")
-    if form == ReferenceForm.STORAGE and service == ManagedService.DATABRICKS:
-        raise PermanentError(
-            f"Cannot write the storage location of {version}, because Unity Catalog serves its files "
-            "only with temporary credentials. Bind its registry URI or its version number."
-        )
+    kind, name, number, location = imported.values_list(
+        "model__registry__kind", "model__name", "number", "download_uri"
+    ).first() or ("", "", 0, "")
+    if error := describe_unusable_form(version.artifact, form):
+        raise PermanentError(error)
     reference = location or version.uri
     if form == ReferenceForm.REGISTRY and kind == DEFAULT_KIND:
         reference = f"{SCHEMES[version.artifact.kind]}:/{name}/{number}"
@@ -71,6 +68,19 @@ def build_reference(version: ArtifactVersion, form: str = ReferenceForm.REGISTRY
             "fixed URI, or bind its version number."
         )
     return reference
+
+
+def describe_unusable_form(artifact: Artifact, form: str) -> str:
+    """Return why no version of the artifact has a reference of this form, if so."""
+    in_catalog = RegisteredModel.objects.filter(
+        artifact=artifact, registry__service=ManagedService.DATABRICKS
+    )
+    if form == ReferenceForm.STORAGE and in_catalog.exists():
+        return (
+            f"Cannot write the storage location of {artifact.name}, because Unity Catalog serves its "
+            "files only with temporary credentials. Bind its registry URI or its version number."
+        )
+    return ""
 
 
 def resolve_alias(artifact: Artifact, alias: str) -> str:

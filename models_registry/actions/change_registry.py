@@ -74,8 +74,8 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     unfollowing = _find_unfollowing(registry, old_patterns)
     destinations.review(
         summary=f"Change the model registry {registry.name}",
-        before=before,
-        after={name: getattr(registry, name) for name in _COMPARED_FIELDS},
+        before=_select_reviewed(before),
+        after=_select_reviewed({name: getattr(registry, name) for name in _COMPARED_FIELDS}),
         project=project,
         environments=project.environments.protected() if needs_review else unfollowing,
         by=by,
@@ -98,6 +98,12 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     )
     enqueue_registry_sync(registry.pk)
     return registry
+
+
+def _select_reviewed(settings: dict[str, object]) -> dict[str, object]:
+    """Leave out the unused fields that 0.6.0 lacks, so that its pending changes still match."""
+    unused = {name for name in ("endpoint_url", "service") if not settings[name]}
+    return {name: value for name, value in settings.items() if name not in unused}
 
 
 def _get_address(registry: Registry) -> tuple[str, ...]:

@@ -259,6 +259,9 @@ class VersionMeasurementSource(Protocol):
     ) -> RemoteMeasurements | None:
         """Return the values of the version, or None if it is gone or is not that logged model."""
 
+    def require_run_access(self, run_id: str) -> None:
+        """Raise ``RegistryRejected`` if the run is hidden, as opposed to deleted."""
+
 
 @runtime_checkable
 class PlotSource(Protocol):

@@ -9,8 +9,9 @@ def connect(registry: Registry) -> ModelRegistry:
     """Return a client for the registry.
 
     Raises:
-        RegistryRejected: The secret cannot be read, or the server has no workspaces.
-        RegistryUnavailable: The server did not respond to the check for workspaces.
+        RegistryRejected: The secret cannot be read, the server has no workspaces, or it
+            has another metastore than before.
+        RegistryUnavailable: The server did not respond to these checks.
     """
     secret = load_registry_secret(registry, "credentials")
     client: ModelRegistry = registry.product.connect(registry, secret)

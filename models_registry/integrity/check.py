@@ -15,7 +15,12 @@ from models_registry.actions.confirm_version import (
     finish_version_check,
     renew_version_check,
 )
-from models_registry.clients.base import ModelRegistry, RegistryError, VersionLocation
+from models_registry.clients.base import (
+    ModelRegistry,
+    RegistryError,
+    VersionLocation,
+    VersionMeasurementSource,
+)
 from models_registry.clients.connection import connect
 from models_registry.integrity.result import IntegrityResult
 from models_registry.models import IntegrityOutcome, ModelVersion
@@ -132,6 +137,8 @@ def _is_run_deleted(client: ModelRegistry, version: ModelVersion) -> bool | None
         return None
     try:
         run = client.runs([version.run_id]).get(version.run_id)
+        if run is None and isinstance(client, VersionMeasurementSource):
+            client.require_run_access(version.run_id)
     except RegistryError:
         return None
     return run is None or run.is_deleted

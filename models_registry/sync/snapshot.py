@@ -3,6 +3,7 @@
 import hashlib
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 import orjson
@@ -97,15 +98,27 @@ def find_logged_model_id(uri: str, mlmodel: Mapping[str, Any] | None = None) -> 
 
 
 def fetch_measurements(client: ModelRegistry, row: ModelVersion) -> RemoteMeasurements | None:
-    """Return the version's own metrics and parameters, or None if the registry has only the run's."""
+    """Return the version's own metrics and parameters, or None if the registry has only the run's.
+
+    Raises:
+        RegistryRejected: The account could read the run earlier, and may not any more.
+    """
     if not isinstance(client, MeasurementSource):
         return None
     found = client.measurements(row.run_id, row.mlflow_model_id)
-    # Values that were checked against a run are not replaced by unchecked ones.
-    has_only_version = found is None and row.mlflow_model_id and not row.run_status
-    if has_only_version and isinstance(client, VersionMeasurementSource):
-        return client.version_measurements(row.model.name, row.number, row.mlflow_model_id)
-    return found
+    if found is not None or not isinstance(client, VersionMeasurementSource):
+        return found
+    if row.run_status:
+        client.require_run_access(row.run_id)
+    if not row.mlflow_model_id:
+        return None
+    found = client.version_measurements(row.model.name, row.number, row.mlflow_model_id)
+    if found is None or not row.run_status:
+        return found
+    # The stored values were checked against the run, so only later ones are added.
+    last_at = max((metric["at"] for metric in row.metrics), default=0)
+    later = [metric for metric in found.metrics if metric["at"] > last_at]
+    return replace(found, metrics=[*row.metrics, *later])
 
 
 def apply_measurements(row: ModelVersion, found: RemoteMeasurements) -> None:
@@ -177,7 +190,7 @@ def _describe_missing_run(run_id: str, product: str) -> str:
     if run_id:
         return (
             f"Run {run_id} was deleted in {product}, or the registry's account cannot read its "
-            "experiment. Parameters, metrics and datasets are unavailable."
+            "experiment. The import therefore has no trainer, datasets or commit."
         )
     return "This version was registered without a run, so no run supplies parameters, metrics or datasets."
 

@@ -134,10 +134,10 @@ class RegistryReconciler:
             )
             if count
         ]
-        return f"Sync complete: {', '.join(done) or 'nothing new'}.{self._hidden_summary}"
+        return f"Sync complete: {', '.join(done) or 'nothing new'}.{self.hidden_summary}"
 
     @property
-    def _hidden_summary(self) -> str:
+    def hidden_summary(self) -> str:
         if not self.hidden:
             return ""
         names = sorted(self.hidden)

@@ -101,6 +101,9 @@ def _run_full_sync(
     run.sync_all(pages_before=previous_pages, about=last_sync.versions_seen)
     look_at_hints()
     warning = _check_coverage(registry, client, run.names)
+    # The open source server also hides deleted models from a restricted account.
+    if run.hidden and not run.names and registry.service == ManagedService.DATABRICKS:
+        raise RegistryRejected(f"{run.hidden_summary} {warning}".strip())
     if registry.product.approved_stage:
         check_approvals(registry, holder=holder, by=by)
     lease.record_sync_success(
@@ -115,21 +118,12 @@ def _run_full_sync(
 
 
 def _connect_for_sync(registry: Registry, holder: str) -> ModelRegistry:
-    """Connect, and make sure that the server still has the same store of models.
-
-    Raises:
-        RegistryRejected: It has another, whose missing models must not be taken for deleted ones.
-    """
+    """Connect, and record the server's metastore until it is known."""
     client = connect(registry)
-    metastore_id = client.fetch_metastore_id()[:100] if isinstance(client, MetastoreReader) else ""
-    if metastore_id in {"", registry.metastore_id}:
+    if registry.metastore_id or not isinstance(client, MetastoreReader):
         return client
-    if registry.metastore_id:
-        raise RegistryRejected(
-            "The workspace now uses another Unity Catalog metastore. Enter a workspace that has the "
-            "earlier one, or disable this registry and add a new one."
-        )
-    record_metastore(registry, metastore_id, holder=holder)
+    if metastore_id := client.fetch_metastore_id():
+        record_metastore(registry, metastore_id, holder=holder)
     return client
 
 

@@ -2,12 +2,16 @@
 
 import pytest
 from django.urls import reverse
+from django.utils import timezone
 
 from catalog.errors import InvalidInput
+from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.delivery.references import build_reference, resolve_alias
 from deployments.errors import InvalidTarget
 from deployments.executors.alias.executor import EXECUTOR
 from deployments.executors.port import PermanentError
+from deployments.runner.deploy import run_deployment
+from deployments.runner.model_metrics import refresh_due_metrics
 from deployments.runner.model_plots import import_due_plots
 from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.clients.base import RegistryRejected
@@ -144,7 +148,11 @@ def test_oauth_token_is_reused_and_renewed_during_a_sync(project, server):
 
 @pytest.mark.parametrize(
     ("secret", "message"),
-    [("dapi-old", "has not expired"), (f"{CLIENT_ID}:wrong", "HTTP 401 (invalid_client)")],
+    [
+        ("dapi-old", "has not expired"),
+        ("dapi-€", "Copy the token again"),
+        (f"{CLIENT_ID}:wrong", "HTTP 401 (invalid_client)"),
+    ],
 )
 def test_wrong_secret_is_named_but_not_shown(cached_credit, connection, secret, message):
     state = connect_project(cached_credit, connection._replace(secret=secret)).sync()
@@ -181,7 +189,8 @@ def test_lost_privilege_is_stated_and_no_deletion(team, server, privilege, is_br
     team.deploy(1)
     server.revoked.add(privilege)
     server.browsable = is_browsable
-    assert privilege[0] in team.model_project.sync().sentence
+    state = team.model_project.sync()
+    assert (state.result, privilege[0] in state.sentence) == ("refused", True)
     assert [row.kind for row in team.poll() if "delet" in row.kind] == []
     assert team.health == "unverified"
     assert check(team.model_project.version(MODEL, 1)).integrity == "unknown"
@@ -221,6 +230,35 @@ def test_unreadable_run_leaves_the_metrics_of_unity_catalog(project, server):
     assert "cannot read its experiment" in version.remarks[0]
 
 
+def evaluate_later(project, anna, accuracy):
+    version = project.version(MODEL, 1)
+    anna.measure(version.run_id, version.mlflow_model_id, ("accuracy", accuracy, 1))
+    ModelVersion.objects.filter(pk=version.pk).update(metrics_due_at=timezone.now())
+    refresh_due_metrics(project.registry.pk)
+    return project.version(MODEL, 1)
+
+
+def test_lost_access_to_the_run_is_a_failed_read_and_no_deletion(project, server, anna):
+    project.sync()
+    read_at = project.version(MODEL, 1).metrics_read_at
+    server.revoked.add(("CAN READ", "experiments"))
+    version = evaluate_later(project, anna, 0.3)
+    assert (version.metrics_read_at, "needs CAN READ" in version.metrics_error) == (read_at, True)
+    assert (check(version).run_deleted_at, Finding.objects.count()) == (None, 0)
+    server.revoked.clear()
+    version = evaluate_later(project, anna, 0.2)
+    assert ([row["value"] for row in version.metrics], version.metrics_error) == ([0.2], "")
+
+
+def test_later_metrics_come_from_unity_catalog_once_the_run_is_elsewhere(project, server, anna):
+    project.sync()
+    missing = json_response({"error_code": "RESOURCE_DOES_NOT_EXIST", "message": "No."}, 404)
+    server.rules.append(lambda request: None if "/unity-catalog/" in request.path else missing)
+    version = evaluate_later(project, anna, 0.3)
+    assert [row["value"] for row in version.metrics] == [0.3]
+    assert "come from Unity Catalog" in version.metric_remarks[0]
+
+
 def test_refused_files_give_a_metadata_digest_that_copies_share(project, server, anna):
     denial = {"error_code": "PERMISSION_DENIED", "message": "The Files API is disabled."}
     server.rules.append(
@@ -242,6 +280,15 @@ def test_other_metastore_is_no_deletion(project, server, anna):
     anna.delete_model(MODEL)
     assert "another Unity Catalog metastore" in project.sync().sentence
     assert project.names == [MODEL]
+
+
+def test_other_metastore_stops_deployments(team, server):
+    team.deploy(1)
+    request = team.request(2)
+    server.metastore_id = "metastore-2"
+    run_deployment(request.number, worker="celery@one")
+    team.poll()
+    assert (team.champion, team.live_state.is_known) == (1, False)
 
 
 def test_reviewers_learn_that_plots_are_not_imported(project, client):
@@ -275,6 +322,18 @@ def test_workload_may_name_an_alias_with_capitals(team):
 def test_storage_reference_is_rejected(team):
     with pytest.raises(PermanentError, match="Bind its registry URI"):
         build_reference(team.version(1), "storage")
+    scenario = team.scenario
+    scenario.set_executor("manual", scenario.staging)
+    spec = BindingSpec(workload="api", container="api", env_var="MODEL_URI", reference="storage")
+    with pytest.raises(InvalidTarget, match="Bind its registry URI"):
+        add_binding(scenario.staging, team.version(1).artifact, spec, by=scenario.oskar)
+
+
+def test_connection_test_downloads_a_file(team, server):
+    server.has_download_urls = False
+    denial = json_response({"error_code": "PERMISSION_DENIED", "message": "No."}, 403)
+    server.rules.append(lambda request: denial if "/fs/files/" in request.path else None)
+    assert "Cannot read the files" in EXECUTOR.test(team.scenario.production.target).sentence
 
 
 @pytest.mark.parametrize("pattern", [MODEL, "prod.risk.*"])

@@ -2,9 +2,11 @@
 
 import pytest
 
+from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.update_environment import update_environment
 from catalog.models import ConfigChange
 from deployments.executors.alias.executor import EXECUTOR
+from models_registry.models import Registry
 from models_registry.sync.aliases import get_environment_alias
 from tests import factories
 from tests.catalog.protection.helpers import proposed
@@ -63,6 +65,14 @@ def test_protected_alias_needs_a_review(team, second, other_way, is_synced):
     assert "the model alias champion" in str(change.diff)
 
 
+def test_registry_for_a_protected_alias_is_added_after_a_review(team, second, other_way):
+    protect(team)
+    second.set_executor("alias", second.production)
+    change = proposed(lambda: connect_project(second.project, other_way))
+    approve_config_change(ConfigChange.objects.get(pk=change.pk), by=factories.person("priya"))
+    assert Registry.objects.filter(project=second.project).exists()
+
+
 def test_alias_that_another_project_deploys_is_blocked(team, second, other_way):
     team.deploy(1)
     other = AliasScenario(second, connect_project(second.project, other_way), team.anna, MODEL)
@@ -107,3 +117,15 @@ def test_new_workspace_forgets_the_metastore(team):
     team.model_project.change(tracking_url=OTHER_WORKSPACE)
     team.model_project.registry.refresh_from_db()
     assert team.model_project.registry.metastore_id == ""
+
+
+def test_proposal_for_an_open_source_server_has_the_fields_of_0_6_0(
+    cached_scenario, fake_mlflow, anna
+):
+    """A proposal of that release applies only if its fields are the same."""
+    team = AliasScenario.make(cached_scenario, fake_mlflow.url, anna)
+    protect(team)
+    change = proposed(lambda: team.model_project.change(is_active=False))
+    assert [row["field"] for row in change.diff] == [
+        "tracking_url", "workspace", "name_pattern", "credentials", "webhook_secret", "is_active",
+    ]  # fmt: skip

@@ -4,8 +4,16 @@ import base64
 
 import requests
 
-from models_registry.clients.base import RegistryError
+from models_registry.clients.base import CredentialsRejected, RegistryError
 from models_registry.clients.registries.mlflow.errors import Failure
+
+
+def build_bearer_header(token: str) -> str:
+    if not (token.isascii() and token.isprintable()):
+        raise CredentialsRejected(
+            "The registry's secret has a character that no token has. Copy the token again."
+        )
+    return f"Bearer {token}"
 
 
 class Authentication:
@@ -24,7 +32,7 @@ class Authentication:
             pair = base64.b64encode(self.secret.encode()).decode()
             request.headers["Authorization"] = f"Basic {pair}"
         elif self.secret:
-            request.headers["Authorization"] = f"Bearer {self.secret}"
+            request.headers["Authorization"] = build_bearer_header(self.secret)
         return request
 
     def renew(self) -> bool:

@@ -6,6 +6,7 @@ from django.conf import settings
 from django.utils.module_loading import import_string
 
 from models_registry.clients.base import ModelRegistry, PrivilegeChecker, PrivilegeReport
+from models_registry.clients.registries.mlflow.databricks.client import UnityCatalogRegistry
 from models_registry.clients.registries.mlflow.limits import describe_unsupported_address
 from models_registry.clients.registries.mlflow.services import build_client
 from models_registry.errors import InvalidRegistry
@@ -97,6 +98,8 @@ class Mlflow(RegistryKind):
         if registry.service:
             managed = build_client(registry, secret)
             managed.transport.check_retry_after()
+            if isinstance(managed, UnityCatalogRegistry):
+                managed.require_same_metastore()
             return managed
         factory = import_string(settings.MODEL_REGISTRY_CLIENT)
         options = {"workspace": registry.workspace} if registry.workspace else {}

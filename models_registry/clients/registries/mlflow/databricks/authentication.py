@@ -14,7 +14,10 @@ from models_registry.clients.base import (
     RegistryObjectNotVisible,
     RegistryUnavailable,
 )
-from models_registry.clients.registries.mlflow.authentication import Authentication
+from models_registry.clients.registries.mlflow.authentication import (
+    Authentication,
+    build_bearer_header,
+)
 from models_registry.clients.registries.mlflow.errors import Failure
 
 _DENIED_CODE: Final = "PERMISSION_DENIED"
@@ -46,7 +49,7 @@ class DatabricksAuthentication(Authentication):
             )
 
     def __call__(self, request: requests.PreparedRequest) -> requests.PreparedRequest:
-        request.headers["Authorization"] = f"Bearer {self._get_token()}"
+        request.headers["Authorization"] = build_bearer_header(self._get_token())
         return request
 
     def renew(self) -> bool:

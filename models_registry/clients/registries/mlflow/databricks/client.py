@@ -29,6 +29,7 @@ from models_registry.clients.per_model import ModelVersions, PerModelRegistry
 from models_registry.clients.registries.mlflow.api import Api
 from models_registry.clients.registries.mlflow.attribution import select_latest_values
 from models_registry.clients.registries.mlflow.databricks import files, tags
+from models_registry.clients.registries.mlflow.databricks.authentication import PrivilegeMissing
 from models_registry.clients.registries.mlflow.databricks.privileges import check_privileges
 from models_registry.clients.registries.mlflow.databricks.versions import find_unchanged_versions
 from models_registry.clients.registries.mlflow.paging import iter_pages
@@ -48,7 +49,7 @@ ROWS_PER_PAGE: Final = 1000
 REQUESTS_PER_BATCH: Final = 100
 """A sync renews its lease after this many versions were requested one by one."""
 UNCHECKED_METRICS: Final = (
-    "The run cannot be read, so these values come from Unity Catalog. If the run logged several "
+    "The run cannot be read, so the latest values come from Unity Catalog. If the run logged several "
     "models, some may belong to another one."
 )
 _MODEL_NAME: Final = re.compile(r"[^./\s]+\.[^./\s]+\.[^./\s]+")
@@ -75,7 +76,16 @@ class UnityCatalogRegistry(PerModelRegistry):
             raise
         except RegistryRejected:
             return ""
-        return to_text((assignment or {}).get("metastore_id"))
+        return to_text((assignment or {}).get("metastore_id"))[:100]
+
+    def require_same_metastore(self) -> None:
+        """Another metastore has other models, or those whose aliases another project owns."""
+        known = self.registry.metastore_id
+        if known and self.fetch_metastore_id() not in {"", known}:
+            raise RegistryRejected(
+                "The workspace now uses another Unity Catalog metastore. Enter a workspace that has "
+                "the earlier one, or disable this registry and add a new one."
+            )
 
     def list_names(self) -> list[str]:
         params = {"max_results": ROWS_PER_PAGE}
@@ -150,6 +160,14 @@ class UnityCatalogRegistry(PerModelRegistry):
         if not metrics and not parameters:
             return None
         return RemoteMeasurements(select_latest_values(metrics), parameters, [UNCHECKED_METRICS])
+
+    def require_run_access(self, run_id: str) -> None:
+        try:
+            self.tracking.api.get("runs/get", {"run_id": run_id})
+        except PrivilegeMissing as error:
+            raise RegistryRejected(
+                f"The account needs CAN READ on the run's experiment. {error.sentence}"
+            ) from error
 
     def download_uri(self, name: str, number: int) -> str:
         """Registration copies the files, and only Databricks can grant access to the copy."""

@@ -117,10 +117,14 @@ def _check_version(
             f"CAN READ on the experiment of {label} is missing, or its run was deleted or is in "
             "another workspace. Datasets and the trainer come from the run."
         )
+    location = VersionLocation(version.model, version.number, "")
     try:
-        client.files(VersionLocation(version.model, version.number, ""))
+        for file in client.files(location)[:1]:
+            next(client.read(location, file.path), None)
     except RegistryError as error:
-        report.remarks.append(f"Cannot list the files of {label}. {error.sentence}")
+        report.remarks.append(
+            f"Cannot read the files of {label}. File digests need them. {error.sentence}"
+        )
 
 
 def _is_denied(call: Callable[[], None]) -> bool:
