@@ -108,16 +108,24 @@ def fetch_measurements(client: ModelRegistry, row: ModelVersion) -> RemoteMeasur
     found = client.measurements(row.run_id, row.mlflow_model_id)
     if found is not None or not isinstance(client, VersionMeasurementSource):
         return found
-    if row.run_status:
-        client.require_run_access(row.run_id)
-    if not row.mlflow_model_id:
-        return None
-    found = client.version_measurements(row.model.name, row.number, row.mlflow_model_id)
-    if found is None or not row.run_status:
+    return _fetch_without_run(client, row)
+
+
+def _fetch_without_run(
+    client: VersionMeasurementSource, row: ModelVersion
+) -> RemoteMeasurements | None:
+    """Values that were checked against the run are kept, and only later ones are added."""
+    found = None
+    if row.mlflow_model_id:
+        found = client.version_measurements(row.model.name, row.number, row.mlflow_model_id)
+    if not row.run_status:
         return found
-    # The stored values were checked against the run, so only later ones are added.
     last_at = max((metric["at"] for metric in row.metrics), default=0)
-    later = [metric for metric in found.metrics if metric["at"] > last_at]
+    later = [metric for metric in found.metrics if metric["at"] > last_at] if found else []
+    if not later:  # a later value is stored first, because it may fail an open request
+        client.require_run_access(row.run_id)
+    if found is None:
+        return None
     return replace(found, metrics=[*row.metrics, *later])
 
 

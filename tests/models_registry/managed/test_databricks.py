@@ -233,7 +233,11 @@ def test_unreadable_run_leaves_the_metrics_of_unity_catalog(project, server):
 def evaluate_later(project, anna, accuracy):
     version = project.version(MODEL, 1)
     anna.measure(version.run_id, version.mlflow_model_id, ("accuracy", accuracy, 1))
-    ModelVersion.objects.filter(pk=version.pk).update(metrics_due_at=timezone.now())
+    return refresh(project)
+
+
+def refresh(project):
+    ModelVersion.objects.filter(number=1).update(metrics_due_at=timezone.now())
     refresh_due_metrics(project.registry.pk)
     return project.version(MODEL, 1)
 
@@ -242,9 +246,11 @@ def test_lost_access_to_the_run_is_a_failed_read_and_no_deletion(project, server
     project.sync()
     read_at = project.version(MODEL, 1).metrics_read_at
     server.revoked.add(("CAN READ", "experiments"))
-    version = evaluate_later(project, anna, 0.3)
+    version = refresh(project)
     assert (version.metrics_read_at, "needs CAN READ" in version.metrics_error) == (read_at, True)
     assert (check(version).run_deleted_at, Finding.objects.count()) == (None, 0)
+    assert [row["value"] for row in evaluate_later(project, anna, 0.3).metrics] == [0.3]
+    assert "needs CAN READ" in refresh(project).metrics_error
     server.revoked.clear()
     version = evaluate_later(project, anna, 0.2)
     assert ([row["value"] for row in version.metrics], version.metrics_error) == ([0.2], "")
