@@ -168,7 +168,7 @@ NEVER_ACCEPTED = {
     "removed_commits", "retrained", "skipped_versions", "suppressed_vulnerability", "uncertain_state",
     "unchecked_item", "uncommitted_code", "unconfirmed_credential", "unfair_model", "unknown_metrics",
     "unproven_location", "missing_feed", "removed_quarantine", "waived_gate", "worse_model",
-    "untested_combination", "end_of_life",
+    "untested_combination", "end_of_life", "unhashed_model",
 }  # fmt: skip
 """Warnings, and decisions that were already made. ``reason_codes`` checks that none has findings."""
 
