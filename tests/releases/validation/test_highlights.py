@@ -26,12 +26,16 @@ def test_page_highlights_what_changed_since_the_deployed_version(cards, record, 
     mark_deployed(cards.scene, version)
     cards.scene.use_policy()
     same = cards.version()
-    add_registry_record(cards.scene, same, signature=inputs(age="long"), git_dirty=False)
+    add_registry_record(
+        cards.scene, same, signature=inputs(age="long"), git_dirty=False, digest_basis="files"
+    )
     assert risks(same) == []
     create_record(cards.project, record.name, lowered_at=timezone.now())
     validate(record, by=cards.viktor, conditions=[condition("mei")])
     changed = cards.version()
-    add_registry_record(cards.scene, changed, signature=inputs(pay="long"), git_dirty=True)
+    add_registry_record(
+        cards.scene, changed, signature=inputs(pay="long"), git_dirty=True, digest_basis="files"
+    )
     assert risks(changed) == [
         (
             f"The signature of {changed} is incompatible with that of credit-model 1.1.0, and no "
