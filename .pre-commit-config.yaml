@@ -17,12 +17,12 @@ repos:
         types_or: [python, pyi]
       - id: django-upgrade
         name: django-upgrade
-        entry: .venv/bin/django-upgrade --target-version 5.2
+        entry: .venv/bin/django-upgrade --target-version 6.1
         language: system
         types: [python]
       - id: djade
         name: djade
-        entry: .venv/bin/djade --target-version 5.2
+        entry: .venv/bin/djade --target-version 6.1
         language: system
         files: (^|/)templates/.*\.html$
       - id: djlint

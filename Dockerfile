@@ -1,7 +1,7 @@
 # syntax=docker/dockerfile:1
 # Builds two images: `gatehouse` (the default, used by all Gatehouse processes) and `mlflow`.
 
-FROM python:3.13-slim-bookworm AS builder
+FROM python:3.14-slim-bookworm AS builder
 ENV PYTHONDONTWRITEBYTECODE=1 UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy
 COPY requirements/bootstrap.lock /requirements/
 RUN pip install --no-cache-dir --require-hashes --no-deps --only-binary :all: \
@@ -23,7 +23,7 @@ RUN python -m venv --without-pip /opt/mlflow \
 
 
 # Debian's package contains the signing key of the PostgreSQL project's package repository.
-FROM python:3.13-slim-bookworm AS postgres-key
+FROM python:3.14-slim-bookworm AS postgres-key
 RUN apt-get update && apt-get install --yes --no-install-recommends postgresql-common
 
 
@@ -35,7 +35,7 @@ RUN micromamba create --yes --prefix /tmp/renderers --channel conda-forge \
       "kubernetes-helm=$HELM_VERSION" "kustomize=$KUSTOMIZE_VERSION"
 
 
-FROM python:3.13-slim-bookworm AS runtime
+FROM python:3.14-slim-bookworm AS runtime
 ENV PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
 RUN groupadd --gid 10001 gatehouse \
  && useradd --uid 10001 --gid gatehouse --no-create-home --home-dir /nonexistent \

@@ -1,10 +1,10 @@
-# Start with `make run` or `make test`; `make help` lists all targets. They need only Python 3.11 to
-# 3.14 and make. Packages are installed in .venv and data is stored in .gatehouse/.
+# Start with `make run` or `make test`; `make help` lists all targets. They need only Python 3.14
+# and make. Packages are installed in .venv and data is stored in .gatehouse/.
 
 .DEFAULT_GOAL := help
 SHELL := /bin/sh
 PORT ?= 8123
-# The interpreter used to create .venv, for example `make run PYTHON=/path/to/python3.12`.
+# The interpreter used to create .venv, for example `make run PYTHON=/path/to/python3.14`.
 PYTHON ?=
 PY := .venv/bin/python
 export UV_PYTHON_DOWNLOADS := never
@@ -16,13 +16,13 @@ export NO_PROXY := $(if $(NO_PROXY),$(NO_PROXY),localhost,127.0.0.1)
 # Prints the first supported interpreter. Each candidate is run, because pyenv has shims for versions
 # that are not available.
 find_python = \
-	for candidate in $(PYTHON) python3 python3.11 python3.12 python3.13 python3.14; do \
+	for candidate in $(PYTHON) python3 python3.14; do \
 	  "$$candidate" requirements/supported.py >/dev/null 2>&1 && { echo "$$candidate"; break; }; \
 	done
-no_python = gatehouse: no supported Python was found. Gatehouse needs CPython 3.11 to 3.14 with venv, on \
-	Linux with glibc 2.28 or later (x86-64 or Arm64) or on a Mac with Apple silicon. On Debian 12 or later and \
-	Ubuntu 24.04 or later: apt-get install python3 python3-venv. To name an interpreter: \
-	make $(MAKECMDGOALS) PYTHON=/path/to/python3.11. On other platforms, use Docker Compose (docs/administration/installation.md).
+no_python = gatehouse: no supported Python was found. Gatehouse needs CPython 3.14 with venv, on \
+	Linux with glibc 2.28 or later (x86-64 or Arm64) or on a Mac with Apple silicon. Get it from your system's \
+	packages, or with: uv python install 3.14. To name an interpreter: \
+	make $(MAKECMDGOALS) PYTHON=/path/to/python3.14. On other platforms, use Docker Compose (docs/administration/installation.md).
 found_python = python=$$($(find_python)); \
 	[ -n "$$python" ] || { echo "$(no_python)" >&2; exit 1; }; "$$python"
 ready = $(found_python) requirements/install.py
@@ -192,7 +192,7 @@ lint: dev  ## Check style, types, layers, templates, migrations and lock files
 	@echo "gatehouse: layers"; .venv/bin/lint-imports --no-logo > .gatehouse/lint-imports.log \
 	  || { cat .gatehouse/lint-imports.log; exit 1; }
 	@echo "gatehouse: templates"; files="$(templates)"; [ -z "$$files" ] || { \
-	  .venv/bin/djade --check --target-version 5.2 $$files \
+	  .venv/bin/djade --check --target-version 6.1 $$files \
 	  && { .venv/bin/djlint --quiet --check $$files \
 	    || { echo "Some templates are not formatted. Run: make format" >&2; exit 1; }; } \
 	  && .venv/bin/djlint --quiet --lint $$files; }
@@ -207,7 +207,7 @@ lint: dev  ## Check style, types, layers, templates, migrations and lock files
 format: dev  ## Format code and templates
 	@$(PY) -m ruff check --quiet --fix-only .; $(PY) -m ruff format --quiet .
 	@$(PY) -m devkit.build_programs
-	@files="$(templates)"; [ -z "$$files" ] || { .venv/bin/djade --target-version 5.2 $$files; \
+	@files="$(templates)"; [ -z "$$files" ] || { .venv/bin/djade --target-version 6.1 $$files; \
 	  .venv/bin/djlint --quiet --reformat $$files; true; }
 
 schema: dev  ## Regenerate docs/openapi.json
@@ -219,11 +219,12 @@ bench: dev  ## Run the benchmarks (see benchmarks/README.md)
 
 # $(call locked,NAME,SOURCES): compiles SOURCES into requirements/NAME.lock
 locked = ../.venv/bin/uv pip compile --quiet --universal --upgrade --generate-hashes --no-header \
-	--no-annotate --python ../$(PY) --python-version 3.11 --output-file $(1).lock $(2)
+	--no-annotate --python ../$(PY) --python-version 3.14 --output-file $(1).lock $(2)
 lock: dev  ## Regenerate the lock files from requirements/*.in
 	@cd requirements && $(call locked,bootstrap,bootstrap.in) && $(call locked,base,base.in) \
 	  && $(call locked,devkit,base.in devkit.in --constraint base.lock) \
-	  && $(call locked,dev,dev.in) && $(call locked,mlflow,mlflow.in) && $(call locked,peers,peers.in) \
+	  && $(call locked,dev,dev.in --override dev.overrides) \
+	  && $(call locked,mlflow,mlflow.in) && $(call locked,peers,peers.in) \
 	  && $(call locked,model-tools,model-tools.in) && $(call locked,audit,audit.in) \
 	  && $(call locked,sagemaker-mlflow,sagemaker-mlflow.in) \
 	  && ! grep -n '://' *.lock

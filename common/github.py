@@ -41,7 +41,7 @@ def create_github_app_jwt(app_id: str, private_key: str) -> str:
     now = int(time.time())
     claims = {"iss": app_id, "iat": now - 60, "exp": now + 540}
     try:
-        return jwt.encode(claims, private_key, algorithm="RS256")
+        return jwt.encode(claims, jwt.Key.load(private_key, "RS256"))
     except (ValueError, TypeError, jwt.PyJWTError) as error:
         raise InvalidAppKey from error
 

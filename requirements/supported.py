@@ -5,13 +5,14 @@ import platform
 import sys
 import sysconfig
 
-OLDEST, NEWEST = (3, 11), (3, 14)
+VERSION = (3, 14)
+"""As in .python-version. cel-expr-python has no build for 3.15 yet, and orjson no wheel."""
 OLDEST_GLIBC = (2, 28)
 
 
 def is_supported() -> bool:
     """Return whether every locked package has a wheel for this interpreter and platform."""
-    if not OLDEST <= sys.version_info[:2] <= NEWEST or sys.implementation.name != "cpython":
+    if sys.version_info[:2] != VERSION or sys.implementation.name != "cpython":
         return False
     if sysconfig.get_config_var("Py_GIL_DISABLED") or not importlib.util.find_spec("ensurepip"):
         return False

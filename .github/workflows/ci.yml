@@ -16,12 +16,11 @@ concurrency:
 jobs:
   test:
     if: github.event_name != 'schedule'
-    name: ${{ matrix.target }} (Python ${{ matrix.python }})
+    name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.13", "3.14"]  # the oldest supported version, the image's and the newest
         target:
           - lint
           - test
@@ -41,11 +40,6 @@ jobs:
           - test-argocd
           - test-serving
           - test-image
-        exclude:
-          - { target: lint, python: "3.13" }
-          - { target: lint, python: "3.14" }
-          - { target: test-image, python: "3.11" }  # the image has its own Python
-          - { target: test-image, python: "3.14" }
     timeout-minutes: 35
     steps:
       - uses: actions/checkout@v4
@@ -55,7 +49,7 @@ jobs:
           fetch-depth: ${{ matrix.target == 'test-image' && '0' || '1' }}
       - uses: actions/setup-python@v5
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       # .ci/run installs the Kubernetes binaries with micromamba.
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -82,7 +76,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -153,7 +153,7 @@ class CurrentOrFormerNameLookup(models.Lookup):
         """Compare the value with ``name`` and ``former_names``."""
         name, parameters = self.process_rhs(compiler, connection)
         return environment_name_matches_sql(
-            compiler.quote_name_unless_alias(self.lhs.alias), name
+            compiler.quote_name(self.lhs.alias), name
         ), parameters
 
 

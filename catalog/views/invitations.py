@@ -103,7 +103,8 @@ def build_links_context(links: list[InvitationLink]) -> dict[str, Any]:
 def _get_mail_warning() -> str:
     if goes_to_mailbox():
         return "This installation sends no email, so give each person their link."
-    if (settings.EMAIL_HOST, settings.DEFAULT_FROM_EMAIL) == ("localhost", "gatehouse@localhost"):
+    host = settings.MAIL_SERVER["host"]
+    if (host, settings.DEFAULT_FROM_EMAIL) == ("localhost", "gatehouse@localhost"):
         return "Email is not configured (EMAIL_HOST), so give each person their link."
     return ""
 

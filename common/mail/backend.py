@@ -60,8 +60,6 @@ class EmailBackend(smtp.EmailBackend):
             with suppress(OSError):
                 self.close()
             cache.set(_ERROR_CACHE_KEY, _describe_error(error), _ERROR_SECONDS)
-            if self.fail_silently:
-                return None
             raise MailConnectionError(_describe_error(error)) from error
         if is_new:
             cache.delete(_ERROR_CACHE_KEY)

@@ -6,14 +6,13 @@ from http import HTTPStatus
 from typing import Any, Final
 
 import structlog
-from csp.constants import HEADER
-from csp.utils import build_policy
 from django.conf import settings
 from django.contrib.auth import middleware as auth_middleware
 from django.contrib.messages import middleware as message_middleware
 from django.contrib.sessions import middleware as session_middleware
 from django.http import HttpRequest, HttpResponse
 from django.template import loader
+from django.utils.csp import CSP, build_policy
 
 from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.api.body_limits import drain_request_body
@@ -105,11 +104,11 @@ class ContentPolicyMiddleware:
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
-        self._policy = build_policy()
+        self._policy = build_policy(settings.SECURE_CSP)
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
         response = self.get_response(request)
-        response.headers.setdefault(HEADER, self._policy)
+        response.headers.setdefault(CSP.HEADER_ENFORCE.value, self._policy)
         response.headers.setdefault("Cache-Control", "private, no-cache")
         return response
 

@@ -23,14 +23,16 @@ parse_exceptions(tuple(OUTGOING_NO_PROXY))
 check_ca_file(EXTRA_CA_FILE)
 parse_identity_grants(REGISTRY_IDENTITY_GRANTS)
 
-EMAIL_BACKEND = "common.mail.backend.EmailBackend"
-EMAIL_HOST = env_str("EMAIL_HOST", default="localhost")
-EMAIL_PORT = env_int("EMAIL_PORT", default=25)
-EMAIL_HOST_USER = env_str("EMAIL_HOST_USER", default="")
-EMAIL_HOST_PASSWORD = env_str("EMAIL_HOST_PASSWORD", default="")
-EMAIL_USE_TLS = env_bool("EMAIL_USE_TLS", default=False)
-EMAIL_USE_SSL = env_bool("EMAIL_USE_SSL", default=False)
-EMAIL_TIMEOUT = 30
+MAIL_SERVER = {
+    "host": env_str("EMAIL_HOST", default="localhost"),
+    "port": env_int("EMAIL_PORT", default=25),
+    "username": env_str("EMAIL_HOST_USER", default=""),
+    "password": env_str("EMAIL_HOST_PASSWORD", default=""),
+    "use_tls": env_bool("EMAIL_USE_TLS", default=False),
+    "use_ssl": env_bool("EMAIL_USE_SSL", default=False),
+    "timeout": 30,
+}
+MAILERS = {"default": {"BACKEND": "common.mail.backend.EmailBackend", "OPTIONS": MAIL_SERVER}}
 DEFAULT_FROM_EMAIL = env_str("DEFAULT_FROM_EMAIL", default="gatehouse@localhost")
 # With a token URL, Gatehouse signs in with XOAUTH2 and the client credentials grant.
 EMAIL_OAUTH_TOKEN_URL = env_str("EMAIL_OAUTH_TOKEN_URL", default="")
@@ -38,16 +40,16 @@ EMAIL_OAUTH_CLIENT_ID = env_str("EMAIL_OAUTH_CLIENT_ID", default="")
 EMAIL_OAUTH_CLIENT_SECRET = env_str("EMAIL_OAUTH_CLIENT_SECRET", default="")
 EMAIL_OAUTH_SCOPE = env_str("EMAIL_OAUTH_SCOPE", default="")
 
-if EMAIL_USE_TLS and EMAIL_USE_SSL:
+if MAIL_SERVER["use_tls"] and MAIL_SERVER["use_ssl"]:
     raise ImproperlyConfigured(
         "Set only one of EMAIL_USE_TLS (STARTTLS, usually port 587) and EMAIL_USE_SSL (implicit "
         "TLS, usually port 465)."
     )
 if EMAIL_OAUTH_TOKEN_URL and not (
-    EMAIL_HOST_USER
+    MAIL_SERVER["username"]
     and EMAIL_OAUTH_CLIENT_ID
     and EMAIL_OAUTH_CLIENT_SECRET
-    and (EMAIL_USE_TLS or EMAIL_USE_SSL)
+    and (MAIL_SERVER["use_tls"] or MAIL_SERVER["use_ssl"])
 ):
     raise ImproperlyConfigured(
         "EMAIL_OAUTH_TOKEN_URL requires EMAIL_HOST_USER, EMAIL_OAUTH_CLIENT_ID, "

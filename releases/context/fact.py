@@ -24,10 +24,7 @@ class FactGroup:
 
 
 class fact(Generic[T]):  # noqa: N801 -- a decorator, like property
-    """A cached property that refuses to load in an expired context. Assign to it to supply the value.
-
-    In Python 3.11, ``functools.cached_property`` would make all threads wait for each other's queries.
-    """
+    """A cached property that refuses to load in an expired context. Assign to it to supply the value."""
 
     def __init__(self, load: Callable[[Any], T]) -> None:
         self._load = load

@@ -22,6 +22,8 @@ from tests import factories
 from tests.integrations.notifications.helpers import queue_all, send_due
 from tests.support.form_values import get_form_values
 
+JWT_KEY = jwt.Key.load("k" * 32, "HS256")
+
 ADMINISTRATORS = [["admin@example.com"], ["oskar@example.com"]]
 
 
@@ -60,7 +62,7 @@ def announce():
 
 
 def build_jwt(**lifetime):
-    return jwt.encode({"exp": timezone.now() + timedelta(**lifetime)}, "k" * 32)
+    return jwt.encode({"exp": timezone.now() + timedelta(**lifetime)}, JWT_KEY)
 
 
 @pytest.mark.parametrize(
@@ -139,11 +141,11 @@ def test_expiry_of_a_secret_from_an_earlier_version_is_read(project):
     [
         ("sv=2024-11-04&se=2030-01-02T03%3A04%3A05Z&sig=abc", "2030-01-02"),
         ("https://a.example/c?se=2030-01-02&sig=abc", "2030-01-02"),
-        (f"ci:{jwt.encode({'exp': 1893542400}, 'k' * 32)}", "2030-01-02"),
+        (f"ci:{jwt.encode({'exp': 1893542400}, JWT_KEY)}", "2030-01-02"),
         ("se=9999-12-31&sig=abc", None),
         ("se=never&sig=abc", None),
         ("a.b.c", None),
-        (jwt.encode({"exp": "soon"}, "k" * 32), None),
+        (jwt.encode({"exp": "soon"}, JWT_KEY), None),
         ("-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----", None),
     ],
 )

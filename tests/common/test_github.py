@@ -34,7 +34,7 @@ def test_app_jwt_is_backdated_and_lasts_ten_minutes():
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
     token = github.create_github_app_jwt("42", pem.decode())
-    claims = jwt.decode(token, key.public_key(), algorithms=["RS256"], issuer="42")
+    claims = jwt.decode(token, jwt.Key.load(key.public_key(), "RS256"), issuer="42")
     assert claims["iat"] <= time.time() - 60
     assert claims["exp"] - claims["iat"] == 600
 

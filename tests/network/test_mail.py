@@ -11,6 +11,7 @@ from django.core.mail import send_mail
 from common.mail.backend import MailConnectionError
 from devkit.launcher.ports import free_port
 from tests.support.forward_proxy import run_tls_front
+from tests.support.mail_server import use_mail_server
 
 
 class Mailbox:
@@ -49,29 +50,23 @@ def mailbox(proxy, ca, site, settings):
         200,
         {"access_token": f"token-{len(site.requests)}", "expires_in": 3600},
     )
-    settings.EMAIL_BACKEND = "common.mail.backend.EmailBackend"
-    settings.EMAIL_HOST, settings.EMAIL_HOST_USER, settings.EMAIL_USE_SSL = (
-        "mail.test",
-        "gatehouse",
-        True,
-    )
+    handler.options = use_mail_server(settings, host="mail.test", username="gatehouse", use_ssl=True)
     settings.EMAIL_OAUTH_TOKEN_URL = f"{site.url}/token"
     settings.EMAIL_OAUTH_CLIENT_ID, settings.EMAIL_OAUTH_CLIENT_SECRET = "client", "hidden"
     handler.starttls_port = controller.port
-    with run_tls_front(context, controller.port) as settings.EMAIL_PORT:
+    with run_tls_front(context, controller.port) as handler.options["port"]:
         yield handler
     controller.stop()
 
 
-def send(**options):
-    return send_mail("Subject", "Body", None, ["tom@example.com"], **options)
+def send():
+    return send_mail("Subject", "Body", None, ["tom@example.com"])
 
 
 @pytest.mark.parametrize("uses_starttls", [False, True])
-def test_one_token_serves_several_messages(mailbox, proxy, site, settings, uses_starttls):
+def test_one_token_serves_several_messages(mailbox, proxy, site, uses_starttls):
     if uses_starttls:
-        settings.EMAIL_USE_SSL, settings.EMAIL_USE_TLS = False, True
-        settings.EMAIL_PORT = mailbox.starttls_port
+        mailbox.options.update(use_ssl=False, use_tls=True, port=mailbox.starttls_port)
     assert send() + send() == mailbox.count == 2
     [(_, form)] = site.requests
     assert parse_qs(form.decode()) == {
@@ -79,7 +74,7 @@ def test_one_token_serves_several_messages(mailbox, proxy, site, settings, uses_
         "client_id": ["client"],
         "client_secret": ["hidden"],
     }
-    assert proxy.targets.count(f"mail.test:{settings.EMAIL_PORT}") == 2
+    assert proxy.targets.count(f"mail.test:{mailbox.options['port']}") == 2
 
 
 def test_token_is_renewed_before_it_expires(mailbox, site):
@@ -99,10 +94,9 @@ def test_rejected_client_is_reported_without_its_secret(mailbox, site):
     with pytest.raises(MailConnectionError, match=r"HTTP 401 \(invalid_client\)") as error:
         send()
     assert "hidden" not in str(error.value)
-    assert send(fail_silently=True) == 0
 
 
-def test_certificate_must_match_the_host(mailbox, settings):
-    settings.EMAIL_HOST = "other.test"
+def test_certificate_must_match_the_host(mailbox):
+    mailbox.options["host"] = "other.test"
     with pytest.raises(MailConnectionError, match="Hostname mismatch"):
         send()

@@ -1,4 +1,4 @@
-"""A CA without a key usage extension, as older clusters have, works on Python 3.13 as on 3.11."""
+"""A CA without a key usage extension, as older clusters have, works despite strict checks."""
 
 import ssl
 import subprocess

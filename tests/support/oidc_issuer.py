@@ -36,7 +36,8 @@ class Signer:
         }
 
     def sign(self, claims, **header):
-        return jwt.encode(claims, self.key, self.algorithm, headers={"kid": self.kid, **header})
+        key = jwt.Key.load(self.key, self.algorithm)
+        return jwt.encode(claims, key, headers={"kid": self.kid, **header})
 
 
 _get_default_signer = cache(Signer)

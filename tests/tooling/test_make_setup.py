@@ -96,22 +96,22 @@ def test_make_explains_how_to_install_python(tmp_path):
         cwd=CHECKOUT, env={"PATH": os.fspath(tmp_path)}, capture_output=True, text=True, check=False,
     )  # fmt: skip
     assert result.returncode != 0
-    assert "needs CPython 3.11 to 3.14 with venv" in result.stderr
+    assert "needs CPython 3.14 with venv" in result.stderr
     assert "Mac with Apple silicon" in result.stderr
-    assert "apt-get install python3 python3-venv" in result.stderr
-    assert "PYTHON=/path/to/python3.11" in result.stderr
+    assert "uv python install 3.14" in result.stderr
+    assert "PYTHON=/path/to/python3.14" in result.stderr
 
 
 @pytest.mark.parametrize(
     ("version", "system", "machine", "libc", "is_supported"),
     [
-        ((3, 11), "Linux", "x86_64", ("glibc", "2.28"), True),
+        ((3, 14), "Linux", "x86_64", ("glibc", "2.28"), True),
         ((3, 14), "Darwin", "arm64", ("", ""), True),
-        ((3, 10), "Linux", "x86_64", ("glibc", "2.36"), False),
+        ((3, 13), "Linux", "x86_64", ("glibc", "2.36"), False),
         ((3, 15), "Linux", "x86_64", ("glibc", "2.36"), False),
-        ((3, 13), "Darwin", "x86_64", ("", ""), False),
-        ((3, 13), "Linux", "aarch64", ("glibc", "2.17"), False),
-        ((3, 13), "Linux", "x86_64", ("", ""), False),
+        ((3, 14), "Darwin", "x86_64", ("", ""), False),
+        ((3, 14), "Linux", "aarch64", ("glibc", "2.17"), False),
+        ((3, 14), "Linux", "x86_64", ("", ""), False),
     ],
 )
 def test_only_an_interpreter_with_wheels_is_chosen(version, system, machine, libc, is_supported):

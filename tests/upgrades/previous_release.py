@@ -62,8 +62,7 @@ class PreviousRelease:
 def run_previous_release(stored: Snapshot, directory: Path) -> Iterator[PreviousRelease]:
     """Start the release that wrote ``stored``, on its database and files."""
     with tarfile.open(HERE / stored.version / SOURCE) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)
-        archive.extractall(directory)  # noqa: S202 -- our own archive
+        archive.extractall(directory, filter="data")
     (directory / "rolling_settings.py").write_text(SETTINGS)
     environment = os.environ | {
         "DJANGO_SETTINGS_MODULE": "rolling_settings",

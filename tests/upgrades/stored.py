@@ -44,9 +44,7 @@ class Snapshot:
     def restore(cls, version: str, home: Path) -> "Snapshot":
         """Restore the stored database dump and files of a version."""
         with tarfile.open(HERE / version / FILES) as archive:
-            # Extraction filters need Python 3.11.4, and Debian 12 has 3.11.2.
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)
-            archive.extractall(home)  # noqa: S202 -- our own archive
+            archive.extractall(home, filter="data")
         worker = os.environ.get("PYTEST_XDIST_WORKER", "main")
         stored = cls(version, f"released_{version}_{worker}", home)
         server().prepare(stored.database)

@@ -3,7 +3,7 @@ version: 2.1
 executors:
   gatehouse:
     docker:
-      - image: cimg/python:3.13
+      - image: cimg/python:3.14
     environment:
       GATEHOUSE_URL: https://gatehouse.example.com
       GATEHOUSE_PROJECT: payments

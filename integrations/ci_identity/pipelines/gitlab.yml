@@ -1,6 +1,6 @@
 # .gitlab-ci.yml
 .gatehouse:
-  image: python:3.13
+  image: python:3.14
   rules:
     - if: $CI_COMMIT_TAG
   timeout: 3h                    # also sets the lifetime of the identity token

@@ -12,7 +12,7 @@ spec:
       serviceAccountName: gatehouse-verify
       containers:
         - name: verify
-          image: python:3.13
+          image: python:3.14
           command: [sh, -ec]
           args:
             - |

@@ -48,7 +48,7 @@ def _check_email_settings() -> Iterator[Component]:
         return
     sent = Delivery.objects.filter(state=DeliveryState.SENT, subscription__channel="email")
     if not sent.exists():
-        missing = "mail server" if settings.EMAIL_HOST == "localhost" else "sender address"
+        missing = "mail server" if settings.MAIL_SERVER["host"] == "localhost" else "sender address"
         yield Component(
             name="Email settings",
             status=ComponentStatus.NOTICE,

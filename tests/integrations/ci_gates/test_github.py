@@ -101,7 +101,7 @@ def test_job_gets_status_comment_and_is_approved_after_all_approvals(world, gate
 
     _, headers, body = fake_api.calls[0]
     app_token = headers["authorization"].removeprefix("Bearer ")
-    assert jwt.decode(app_token, key, algorithms=["RS256"], issuer="4711")
+    assert jwt.decode(app_token, jwt.Key.load(key, "RS256"), issuer="4711")
     assert body == {"repository_ids": [7], "permissions": {"deployments": "write"}}
 
 

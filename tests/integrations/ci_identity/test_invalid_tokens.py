@@ -138,7 +138,8 @@ def test_keys_embedded_in_token_are_ignored(exchange, issuer):
 
 def test_an_unsigned_token_or_one_signed_with_the_public_key_is_is_rejected(exchange, issuer):
     claims = issuer.claims(**JOB)
-    assert is_rejected(exchange(jwt.encode(claims, None, "none", headers={"kid": "one"})))
+    unsigned = jwt.encode(claims, jwt.Key.load(None, "none"), headers={"kid": "one"})
+    assert is_rejected(exchange(unsigned))
     body = [{"alg": "HS256", "typ": "JWT", "kid": "one"}, claims]
     parts = [base64.urlsafe_b64encode(json.dumps(part).encode()).rstrip(b"=") for part in body]
     assert is_rejected(exchange(b".".join([*parts, b"AAAA"]).decode()))

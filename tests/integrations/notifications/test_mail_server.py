@@ -7,6 +7,7 @@ import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 from django.core.mail import send_mail
+from tests.support.mail_server import use_mail_server
 
 from common.mail.backend import MailConnectionError
 from devkit.launcher.ports import free_port
@@ -62,9 +63,7 @@ def smtp_server(settings):
         auth_require_tls=False,
     )
     controller.start()
-    settings.EMAIL_BACKEND = "common.mail.backend.EmailBackend"
-    settings.EMAIL_HOST = "127.0.0.1"
-    settings.EMAIL_PORT = port
+    use_mail_server(settings, host="127.0.0.1", port=port)
     yield handler
     controller.stop()
 
@@ -93,7 +92,7 @@ def test_rejected_recipient_is_recorded_and_not_retried(world, smtp_server):
 def test_email_is_retried_after_server_outage(world, smtp_server, settings):
     from integrations.notifications.notifier_job import NotificationJob  # noqa: PLC0415 -- needs Django
 
-    port, settings.EMAIL_PORT = settings.EMAIL_PORT, CLOSED_PORT
+    port, settings.MAIL_SERVER["port"] = settings.MAIL_SERVER["port"], CLOSED_PORT
     world.request()
     queue_all()
     job = NotificationJob()
@@ -102,7 +101,7 @@ def test_email_is_retried_after_server_outage(world, smtp_server, settings):
         "Cannot reach the mail server" in Subscription.objects.exclude(trouble="").first().trouble
     )
     assert "Cannot reach the mail server" in get_status()["Email"].message
-    settings.EMAIL_PORT = port
+    settings.MAIL_SERVER["port"] = port
     run_job(job)
     assert smtp_server.messages == []  # still backing off
     run_job(NotificationJob())
@@ -135,11 +134,11 @@ def test_rejected_sender_keeps_the_messages(world, smtp_server, command, reply):
 
 @pytest.mark.django_db
 def test_status_reports_mail_that_is_not_a_notification(smtp_server, settings):
-    port, settings.EMAIL_PORT = settings.EMAIL_PORT, CLOSED_PORT
+    port, settings.MAIL_SERVER["port"] = settings.MAIL_SERVER["port"], CLOSED_PORT
     with pytest.raises(MailConnectionError):
         send_mail("Invitation", "", None, ["bob@example.com"])
     assert "Cannot reach the mail server" in get_status()["Email"].message
-    settings.EMAIL_PORT = port
+    settings.MAIL_SERVER["port"] = port
     send_mail("Invitation", "", None, ["bob@example.com"])
     assert "Email" not in get_status()
 
@@ -161,7 +160,7 @@ def test_rejected_sign_in_keeps_the_messages(world, smtp_server, settings, wrong
     from integrations.notifications.notifier_job import NotificationJob  # noqa: PLC0415 -- needs Django
 
     smtp_server.requires_sign_in = True
-    settings.EMAIL_HOST_USER, settings.EMAIL_HOST_PASSWORD = "gatehouse", wrong_password
+    settings.MAIL_SERVER["username"], settings.MAIL_SERVER["password"] = "gatehouse", wrong_password
     world.request()
     queue_all()
     run_job(NotificationJob())
@@ -169,6 +168,6 @@ def test_rejected_sign_in_keeps_the_messages(world, smtp_server, settings, wrong
     assert ("535" if wrong_password else "530") in Subscription.objects.exclude(trouble="")[
         0
     ].trouble
-    settings.EMAIL_HOST_PASSWORD = "right"
+    settings.MAIL_SERVER["password"] = "right"
     run_job(NotificationJob())
     assert len(smtp_server.messages) == 1

@@ -27,6 +27,8 @@ from tests import factories
 from tests.portal.pages.test_quarantine import page_text
 from tests.support.plugins import add_modules
 
+JWT_KEY = jwt.Key.load("k" * 32, "HS256")
+
 PAGE = reverse("portal:system")
 
 
@@ -101,7 +103,7 @@ def test_expiring_cluster_token_is_reported(db, settings, tmp_path):
     def token(hours_left, lifetime):
         expires_at = timezone.now() + timedelta(hours=hours_left)
         return jwt.encode(
-            {"exp": expires_at, "iat": expires_at - timedelta(hours=lifetime)}, "k" * 32
+            {"exp": expires_at, "iat": expires_at - timedelta(hours=lifetime)}, JWT_KEY
         )
 
     settings.KUBERNETES_CREDENTIALS_DIR = str(tmp_path)
@@ -109,7 +111,7 @@ def test_expiring_cluster_token_is_reported(db, settings, tmp_path):
     files["kubeconfig"] = yaml.safe_dump(
         {"users": [{"name": "us", "user": {"token": token(-1, 24)}}]}
     )
-    files |= {"lasting": jwt.encode({"sub": "gatehouse"}, "k" * 32), "opaque": "not.a.token"}
+    files |= {"lasting": jwt.encode({"sub": "gatehouse"}, JWT_KEY), "opaque": "not.a.token"}
     for name, text in files.items():
         (tmp_path / name).write_text(f"{text}\r\n")
     heartbeat()

@@ -48,7 +48,7 @@ class _Handler(SimpleHTTPRequestHandler):
         chain = [base64.b64encode(_CERTIFICATE.public_bytes(Encoding.DER)).decode()]
         self.send_response(200)
         self.end_headers()
-        token = jwt.encode(claims, _KEY, "ES256", headers={"x5c": chain})
+        token = jwt.encode(claims, jwt.Key.load(_KEY, "ES256"), headers={"x5c": chain})
         return self.wfile.write(json.dumps({"token": token}).encode())
 
     def log_message(self, *args):

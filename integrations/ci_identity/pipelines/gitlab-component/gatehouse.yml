@@ -12,7 +12,7 @@ spec:
     timeout: {description: "The longest wait for approvals. The job is stopped after 3h.", default: 2h}
     name: {description: The prefix of the job names., default: gatehouse}
     stage: {default: deploy}
-    image: {description: "An image with Python, curl and Git.", default: "python:3.13"}
+    image: {description: "An image with Python, curl and Git.", default: "python:3.14"}
     needs:
       description: Further jobs whose artifacts the deployment script uses.
       type: array

@@ -20,7 +20,7 @@ def _write(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
     jobs = [part for job in whole_jobs for part in job.split()]
     yield 'version: 2.1\nparameters:\n  request: {type: string, default: ""}'
     yield '  environment: {type: string, default: ""}'
-    yield f"executors:\n  {plan.name}:\n    docker:\n      - image: cimg/python:3.13"
+    yield f"executors:\n  {plan.name}:\n    docker:\n      - image: cimg/python:3.14"
     yield f"    environment:\n{list_variables(plan, 6)}"
     yield "      GATEHOUSE_REQUEST: << pipeline.parameters.request >>"
     yield "      GATEHOUSE_ENVIRONMENT: << pipeline.parameters.environment >>\njobs:"

@@ -72,7 +72,7 @@ def _write_inputs() -> Iterator[str]:
 def _write_template(plan: PipelinePlan, *, uses_oidc: bool) -> Iterator[str]:
     """A deployment run does not load the team's defaults, so no job of ours inherits them."""
     ref = f'$CI_COMMIT_BRANCH == "{plan.branch}"' if plan.branch else "$CI_COMMIT_TAG"
-    yield f"\n.{plan.name}:\n  image: python:3.13\n  stage: deploy"
+    yield f"\n.{plan.name}:\n  image: python:3.14\n  stage: deploy"
     yield "  inherit: {default: false, variables: false}\n  interruptible: false\n  timeout: 3h"
     yield f'  rules:\n    - if: $CI_PIPELINE_SOURCE == "push" && {ref}'
     if uses_oidc:
