@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from django.db.models import Model
 
@@ -16,7 +16,7 @@ from releases.models import ChangeRequest
 from releases.records import corrections
 from releases.records.model_reviews import backfill_model_reviews
 
-Rows: TypeAlias = dict[tuple[type[Model], int], tuple[Any, ...]]
+type Rows = dict[tuple[type[Model], int], tuple[Any, ...]]
 """The values of one change request's rows in field order, by model and primary key."""
 
 _MODELS: Final[tuple[type[Any], ...]] = (ChangeFacts, DeploymentFacts, ApprovalFacts)
@@ -31,7 +31,12 @@ class ChangeFactsTable(DerivedTable[Rows]):
 
     def get_keys(self) -> Iterable[int]:
         stored = (model.objects.values_list("number", flat=True) for model in _MODELS)
-        return ChangeRequest.objects.order_by().values_list("number", flat=True).union(*stored)
+        return (
+            ChangeRequest.objects.order_by()
+            .values_list("number", flat=True)
+            .union(*stored)
+            .order_by()
+        )
 
     def get_outdated_keys(self) -> Iterable[int]:
         return find_stale_changes(controls=stored_outcomes.VERSION, delivery=facts.VERSION)

@@ -20,7 +20,7 @@ MAX_SIGNING_DELAY: Final = timedelta(minutes=2)
 """How long an entry may wait for a checkpoint before that counts as a failure."""
 
 
-class TransactionIdField(models.BigIntegerField):  # type: ignore[type-arg]  # not subscriptable at run time
+class TransactionIdField(models.BigIntegerField):
     """PostgreSQL's 64-bit transaction id (``xid8``), which never wraps."""
 
     def db_type(self, connection: Any) -> str:
@@ -28,7 +28,7 @@ class TransactionIdField(models.BigIntegerField):  # type: ignore[type-arg]  # n
 
 
 class EventQuerySet(models.QuerySet["Event"]):
-    def for_stream(self, stream: str) -> "EventQuerySet":
+    def for_stream(self, stream: str) -> EventQuerySet:
         """Return the events of one stream in sequence order."""
         return self.filter(stream=stream).order_by("stream_seq")
 

@@ -7,12 +7,12 @@ holds exactly, and only ASCII keys, which sort the same by byte, code point and 
 import hashlib
 from collections.abc import Mapping, Sequence
 from enum import Enum
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from uuid import UUID
 
 import rfc8785
 
-Json: TypeAlias = "bool | int | float | str | Sequence[Json] | Mapping[str, Json] | None"
+type Json = bool | int | float | str | Sequence[Json] | Mapping[str, Json] | None
 
 MAX_SAFE_INTEGER: Final = 2**53 - 1
 """JSON parsers may disagree about larger integers (RFC 7493, section 2.2)."""

@@ -43,7 +43,7 @@ def read_token_time(content: bytes, claim: str) -> datetime | None:
     try:
         claims = jwt.decode(content.strip(), options={"verify_signature": False})
         return datetime.fromtimestamp(claims[claim], UTC)
-    except (jwt.PyJWTError, KeyError, TypeError, ValueError, OverflowError, OSError):
+    except jwt.PyJWTError, KeyError, TypeError, ValueError, OverflowError, OSError:
         return None
 
 

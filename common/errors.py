@@ -34,6 +34,6 @@ class InvalidInput(DomainError):
     code = "invalid"
 
     @classmethod
-    def for_field(cls, field: str, message: str) -> "InvalidInput":
+    def for_field(cls, field: str, message: str) -> InvalidInput:
         """Build the error for a single field."""
         return cls(message, fields={field: [message]})

@@ -6,9 +6,7 @@ declaration. ``tests/guarantees/inputs/`` derives those actions and tables.
 
 from collections.abc import Callable
 from enum import StrEnum
-from typing import Any, TypeVar
-
-F = TypeVar("F", bound=Callable[..., Any])
+from typing import Any
 
 
 class Safeguard(StrEnum):
@@ -35,7 +33,7 @@ class Exemption(StrEnum):
     ADMINISTRATION = "Administration"
 
 
-def governed(by: Safeguard | Exemption) -> Callable[[F], F]:
+def governed[F: Callable[..., Any]](by: Safeguard | Exemption) -> Callable[[F], F]:
     """Attach the declaration to the action. Its behavior does not change."""
 
     def declare(action: F) -> F:

@@ -6,18 +6,16 @@ imports the implementation and returns it, so a process imports only what it use
 
 from collections.abc import Callable, Iterable
 from pkgutil import resolve_name
-from typing import Final, Generic, TypeVar, cast
+from typing import Final, cast
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
-
-T = TypeVar("T")
 
 BUILT_IN: Final = "built-in"
 """Stands for all registered implementations in the setting of a ``HookList``."""
 
 
-class Hook(Generic[T]):
+class Hook[T]:
     """One required implementation: a function, or a module that satisfies a protocol.
 
     Args:
@@ -59,7 +57,7 @@ class Hook(Generic[T]):
         return self._loader()
 
 
-class HookList(Generic[T]):
+class HookList[T]:
     """Required implementations in a fixed order. Each has a name, so that a missing one is noticed.
 
     Args:

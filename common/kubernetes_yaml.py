@@ -64,7 +64,7 @@ def load_documents(text: str | bytes) -> list[Any]:
         line = error.problem_mark.line + 1 if error.problem_mark else 1
         problem = explain_syntax_error(text, line) or f"line {line}: {error.problem}"
         raise InvalidYaml(problem) from None
-    except (yaml.YAMLError, UnicodeError):
+    except yaml.YAMLError, UnicodeError:
         raise InvalidYaml("it contains characters that YAML does not allow") from None
     return [document for document in documents if document is not None]
 

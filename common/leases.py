@@ -7,12 +7,10 @@ the expiry timestamp, which differs for every acquisition.
 
 import secrets
 from datetime import datetime, timedelta
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from django.db.models import Model, Q, QuerySet
 from django.utils import timezone
-
-RowT = TypeVar("RowT", bound=Model)
 
 
 class LeaseLost(Exception):
@@ -29,7 +27,7 @@ def build_unleased_filter(now: datetime, expiry_field: str = "lease_until") -> Q
     return Q(**{expiry_field: None}) | Q(**{f"{expiry_field}__lte": now})
 
 
-class Lease(Generic[RowT]):
+class Lease[RowT: Model]:
     """The lease on one row. The fencing token is read from ``row``, and writes are copied to ``row``.
 
     Args:

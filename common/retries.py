@@ -25,7 +25,7 @@ def parse_retry_after(header: str) -> float | None:
         return float(header[:9])
     try:
         retry_at = parsedate_to_datetime(header)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     retry_at = retry_at if retry_at.tzinfo else retry_at.replace(tzinfo=UTC)
     return max((retry_at - datetime.now(UTC)).total_seconds(), 0.0)

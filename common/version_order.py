@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 from itertools import takewhile, zip_longest
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from packaging.version import InvalidVersion, Version
 
@@ -31,7 +31,7 @@ _COMPOSER_STAGES: Final = {
 }  # fmt: skip
 _COMPOSER_END, _COMPOSER_NUMBER = 4, 5
 
-_MavenItem: TypeAlias = "int | str | list[_MavenItem]"
+type _MavenItem = int | str | list[_MavenItem]
 
 
 def compare_versions(ecosystem: str, version: str, bound: str) -> int:
@@ -188,7 +188,7 @@ def _parse_maven(version: str, *, is_older: bool) -> list[_MavenItem]:
     return items
 
 
-def _compare_maven_items(left: "_MavenItem | None", right: "_MavenItem | None") -> int:
+def _compare_maven_items(left: _MavenItem | None, right: _MavenItem | None) -> int:
     """A missing item counts as the empty value of the other item's type."""
     if left is None:
         return 0 if right is None else -_compare_maven_items(right, None)

@@ -73,7 +73,7 @@ class FindingFilterForm(forms.Form):
         required=False, choices=lambda: [("", "Any"), *get_finding_titles().items()]
     )
 
-    def __init__(self, data: Any, *, visible: "QuerySet[Project]") -> None:
+    def __init__(self, data: Any, *, visible: QuerySet[Project]) -> None:
         super().__init__(data, auto_id="filter_%s")
         field = self.fields["project"]
         if isinstance(field, forms.ModelChoiceField):

@@ -178,7 +178,7 @@ def check_all_overdue() -> None:
     """Enqueue the check for each project that has validations or conditions."""
     validated = Validation.objects.order_by().values_list("inventory_model__project", flat=True)
     with_conditions = Condition.objects.order_by().values_list("project", flat=True)
-    for project_id in validated.union(with_conditions):
+    for project_id in validated.union(with_conditions).order_by():
         enqueue_overdue_check(project_id)
 
 
@@ -196,7 +196,9 @@ def check_all_destinations() -> None:
     """Enqueue the check for each project that has a protected environment or such a finding."""
     protected = Environment.objects.protected().order_by().values_list("project", flat=True)
     findings = Finding.objects.unsettled().filter(kind=SHARED_DESTINATION.name)
-    for project_id in protected.union(findings.order_by().values_list("project", flat=True)):
+    for project_id in protected.union(
+        findings.order_by().values_list("project", flat=True)
+    ).order_by():
         enqueue_task(check_destinations.name, project_id)
 
 

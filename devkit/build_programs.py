@@ -157,7 +157,8 @@ def _section(module: Module) -> str:
 
 
 def _ruff(source: str, program: Path, *arguments: str) -> str:
-    command = [sys.executable, "-m", "ruff", *arguments, "--quiet", f"--stdin-filename={program}"]
+    options = ["--quiet", "--target-version=py39", f"--stdin-filename={program}"]
+    command = [sys.executable, "-m", "ruff", *arguments, *options]
     return subprocess.check_output(command, input=source, encoding="utf-8", cwd=ROOT)  # noqa: S603
 
 

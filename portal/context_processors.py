@@ -31,7 +31,7 @@ class MenuEntry:
     route: str
     label: str
     icon: str = ""
-    tabs: tuple["MenuEntry", ...] = ()
+    tabs: tuple[MenuEntry, ...] = ()
     paths: tuple[str, ...] = ()
     is_shown: Callable[[HttpRequest], bool] | None = None
 

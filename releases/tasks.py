@@ -157,7 +157,7 @@ def sweep_status_tags() -> None:
 def _run_logging_errors(task: Callable[[int], None], key: int, event: str, **fields: int) -> None:
     try:
         task(key)
-    except (InterfaceError, OperationalError, SoftTimeLimitExceeded):
+    except InterfaceError, OperationalError, SoftTimeLimitExceeded:
         raise  # the other requests would fail the same way
     except Exception:  # one failing request must not stop the others; it becomes due again
         log.exception(event, **fields)

@@ -5,11 +5,11 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
-from typing import Final, TypeAlias
+from typing import Final
 
 from common.canonical import Json
 
-PresetParameter: TypeAlias = int | Decimal | str | Sequence[str]
+type PresetParameter = int | Decimal | str | Sequence[str]
 """A number, a string or a list of names."""
 _PLACEHOLDER: Final = re.compile(r"\{([a-z_]+)\}")
 

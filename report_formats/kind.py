@@ -251,7 +251,7 @@ class Kind:
         for name in (*first, *sorted(facts.keys() - set(first))):
             yield from self._flatten_fact(name, facts[name])
 
-    def rows(self, facts: Facts) -> Sequence["Row"]:
+    def rows(self, facts: Facts) -> Sequence[Row]:
         """Return the rows of the details table, most severe first."""
         failures = map(as_mapping, as_list(facts["failures"]) if self.lists_failures else ())
         return [Row(str(failure["name"]), str(failure["message"])) for failure in failures]

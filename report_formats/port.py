@@ -2,14 +2,14 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
-from typing import BinaryIO, Protocol, TypeAlias
+from typing import BinaryIO, Protocol
 
 from common.canonical import Json
 from report_formats.facts.platforms import Platform
 from report_formats.inventory import Inventory
 from report_formats.outcomes import EvidenceOutcome
 
-Facts: TypeAlias = Mapping[str, Json]
+type Facts = Mapping[str, Json]
 
 
 @dataclass(frozen=True, slots=True)

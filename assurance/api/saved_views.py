@@ -1,7 +1,7 @@
 """API for saved audit log filters."""
 
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from drf_spectacular.utils import extend_schema
 from rest_framework import serializers
@@ -26,8 +26,6 @@ from assurance.saved_views.actions import (
 )
 from assurance.saved_views.models import MAX_NAME_LENGTH, SavedView
 from catalog.access.audit_log_readers import AuditScope
-
-T = TypeVar("T")
 
 _MAX_BIGINT: Final = 2**63 - 1
 _ADMIN_SCOPE: Final = {"x-scope": "admin"}
@@ -207,7 +205,7 @@ def _parse_view(
     return {"name": fields["name"], "query": encode_filter(fields["filter"])}, sharing
 
 
-def _run_action(action: Callable[[], T]) -> T:
+def _run_action[T](action: Callable[[], T]) -> T:
     try:
         return action()
     except NotViewOwner as error:

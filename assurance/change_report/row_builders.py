@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from assurance.change_report import queries
 from assurance.change_report.row import (
@@ -37,8 +37,8 @@ from releases.records.notes import (
 from releases.rules.risks.classification import EXPECTED_IN_ROLLBACK
 from releases.states import Independence, TestingStatus
 
-Record: TypeAlias = Mapping[str, Any]
-People: TypeAlias = Mapping[int, Person]
+type Record = Mapping[str, Any]
+type People = Mapping[int, Person]
 
 _REVIEWING_AUTHOR_NOTE: Final = (
     "A reviewer is also an author: of another pull request, a suggestion or a branch update."

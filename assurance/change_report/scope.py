@@ -2,13 +2,13 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from django.db import connection
 
 from assurance.controls.scope import ControlScope
 
-Fetch: TypeAlias = Callable[[str, Mapping[str, Any]], Sequence[Sequence[Any]]]
+type Fetch = Callable[[str, Mapping[str, Any]], Sequence[Sequence[Any]]]
 """Runs a query. An evidence pack passes one that reads from its snapshot."""
 
 

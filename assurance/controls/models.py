@@ -12,7 +12,7 @@ CLAIM_TIMEOUT: Final = timedelta(minutes=15)
 
 
 class ControlCountQuerySet(models.QuerySet["ControlCount"]):
-    def waiting(self) -> "ControlCountQuerySet":
+    def waiting(self) -> ControlCountQuerySet:
         """Return requested evaluations that no live worker has claimed."""
         idle = Q(begun_at=None) | Q(begun_at__lt=timezone.now() - CLAIM_TIMEOUT)
         return self.filter(idle, wanted_at__isnull=False)

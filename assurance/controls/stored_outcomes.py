@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from assurance.change_facts.staleness import find_stale_changes, get_version
 from assurance.controls.checks import get_all_checks, get_shared_ctes
@@ -84,7 +84,7 @@ WHERE outcomes IS NULL OR cutoff IS NULL OR last_at >= cutoff
 """  # noqa: S608 -- constants
 
 
-_Group: TypeAlias = tuple[bytes, bool]
+type _Group = tuple[bytes, bool]
 """The outcomes of a change, and whether the checks for audited environments count it."""
 
 

@@ -5,7 +5,7 @@ Users who can read the whole audit log can view them. Only administrators can ma
 
 from collections.abc import Callable
 from http import HTTPStatus
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from django.contrib import messages
 from django.contrib.auth.decorators import login_required
@@ -41,8 +41,6 @@ from audit.streaming.models import CONFIGURABLE_FIELDS, Destination, Destination
 from audit.streaming.spec import DestinationSpec
 from catalog.access.audit_log_readers import get_audit_scope
 from common.forms.outdated import OPENED_VALUES, reject_if_outdated
-
-F = TypeVar("F", bound=Form)
 
 MAX_DEAD_LETTERS_SHOWN: Final = 50
 _KIND_DESCRIPTIONS: Final = (
@@ -301,7 +299,7 @@ def _render_dismiss_form(
     return render(request, "assurance/streaming/dismiss.html", context, status=status)
 
 
-def _add_form_error(form: F, error: StreamingError) -> F:
+def _add_form_error[F: Form](form: F, error: StreamingError) -> F:
     form.add_error(error.field if error.field in form.fields else None, error.message)
     return form
 

@@ -51,7 +51,7 @@ class ReportScope:
         return self.elapsed / timedelta(days=1)
 
     @property
-    def previous(self) -> "ReportScope":
+    def previous(self) -> ReportScope:
         """The period of the same length that ends where this one starts."""
         length = min(self.elapsed, max(self.start - EARLIEST_START, timedelta(0)))
         return replace(self, start=self.start - length, end=self.start)
@@ -64,7 +64,7 @@ class ReportScope:
         return 7 * math.ceil(self.days / 7 / MAX_WEEKLY_BUCKETS)
 
     @property
-    def buckets(self) -> list["ReportScope"]:
+    def buckets(self) -> list[ReportScope]:
         """The trend buckets, oldest first. Only the oldest can be shorter than the others."""
         step = timedelta(days=self.bucket_days)
         count, end = math.ceil(self.elapsed / step), self.start + self.elapsed

@@ -46,7 +46,7 @@ class EventMatches:
 
     parts: Sequence[EventQuerySet]
     overlooked: bool = False
-    words: "TextSearch | None" = None
+    words: TextSearch | None = None
 
 
 @dataclass(frozen=True)

@@ -147,5 +147,5 @@ def _build_url(subject: Facts) -> str:
     build_url = URL_BUILDERS.get(str(subject.get("type")))
     try:
         return build_url(subject) if build_url else ""
-    except (KeyError, ValueError, NoReverseMatch):
+    except KeyError, ValueError, NoReverseMatch:
         return ""  # a malformed entry is shown without a link

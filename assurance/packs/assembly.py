@@ -154,7 +154,7 @@ class PackAssembler:
         self,
         archive: PackZipArchive,
         log: CheckpointedLog,
-        indexes: "array[int]",
+        indexes: array[int],
         statement: CompletenessStatement,
     ) -> None:
         self.progress.step("Write entries", len(indexes))

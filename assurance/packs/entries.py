@@ -32,7 +32,7 @@ WHERE l.idx = ANY(%(indexes)s) ORDER BY l.idx
 
 def find_indexes_in_scope(
     snapshot: DatabaseSnapshot, scope: PackScope, sources: Sequence[PopulationSource], size: int
-) -> "array[int]":
+) -> array[int]:
     """Return the ascending leaf indexes of the entries in scope, using eight bytes each.
 
     This covers every stream of the changes in scope. If the scope is a whole project or all

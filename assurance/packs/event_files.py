@@ -74,7 +74,7 @@ class EventFileWriter:
         self,
         archive: PackZipArchive,
         snapshot: DatabaseSnapshot,
-        indexes: "array[int]",
+        indexes: array[int],
         statement: CompletenessStatement,
         on_progress: Callable[[int], None],
     ) -> None:

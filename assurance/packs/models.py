@@ -21,11 +21,11 @@ class PackState(models.TextChoices):
 
 
 class PackQuerySet(models.QuerySet["Pack"]):
-    def within(self, reach: "AuditScope") -> "PackQuerySet":
+    def within(self, reach: "AuditScope") -> PackQuerySet:
         """Return the packs whose entire content the user can read."""
         return self if reach.is_global else self.filter(project__in=reach.projects)
 
-    def claimable(self) -> "PackQuerySet":
+    def claimable(self) -> PackQuerySet:
         """Return the packs that are waiting or whose build lease has expired."""
         now = timezone.now()
         return self.filter(

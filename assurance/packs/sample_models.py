@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from assurance.packs.lists.releases import DISPLAY_NAME_SQL
 from assurance.packs.snapshot import DatabaseSnapshot
@@ -11,9 +11,9 @@ from assurance.rules.model_reviews import build_corrected_on_sql, build_model_re
 from catalog.models import ArtifactKind
 from releases.models.validation import ValidationState
 
-Fact: TypeAlias = tuple[str, str]
+type Fact = tuple[str, str]
 """A label and its value."""
-_Row: TypeAlias = Mapping[str, Any]
+type _Row = Mapping[str, Any]
 
 _VALIDATIONS: Final[dict[str, str]] = {
     ValidationState.CURRENT: "validated",

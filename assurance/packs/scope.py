@@ -150,7 +150,7 @@ class PackScope:
         parts.append("full audit log" if self.mode == PackMode.FULL else "in-scope audit events")
         return ", ".join(parts)
 
-    def checked(self) -> "PackScope":
+    def checked(self) -> PackScope:
         """Validate the scope and return it in normalized form.
 
         Raises:

@@ -26,7 +26,7 @@ class DatabaseSnapshot:
         at: When the snapshot was taken.
     """
 
-    connection: "psycopg.Connection[Any]"
+    connection: psycopg.Connection[Any]
     at: datetime
 
     def one(self, sql: str, parameters: Mapping[str, Any]) -> Any:

@@ -36,7 +36,7 @@ def _is_int_list(value: Any) -> bool:
 def _is_timestamp(value: Any) -> bool:
     try:
         return datetime.fromisoformat(value).tzinfo is not None
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
 
 

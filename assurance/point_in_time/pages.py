@@ -43,7 +43,7 @@ class _EnvironmentTimeForm(_TimeForm):
     )
     field_order = ("environment", "time")
 
-    def __init__(self, choices: "QuerySet[Environment]", *args: Any, **options: Any) -> None:
+    def __init__(self, choices: QuerySet[Environment], *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         field = self.fields["environment"]
         if isinstance(field, _EnvironmentChoiceField):

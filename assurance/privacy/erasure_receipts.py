@@ -91,7 +91,7 @@ def issue_erasure_receipt(erasure_id: int) -> bool:
     remove_files_of_removed_packs()
     try:
         _save_receipt(erasure_id, load_and_announce_pack_key())
-    except (EventNotSealed, FileNotFoundError):  # the checkpoint is not signed or published yet
+    except EventNotSealed, FileNotFoundError:  # the checkpoint is not signed or published yet
         return False
     return True
 

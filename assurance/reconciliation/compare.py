@@ -33,7 +33,7 @@ class RowCountCheck:
     events: Sequence[str]
     where: str = "true"
 
-    def compare(self) -> "ReconciliationResult":
+    def compare(self) -> ReconciliationResult:
         """Compare both sides in a single query."""
         rows, parameters = self.rows().order_by().query.sql_with_params()
         with connection.cursor() as cursor:

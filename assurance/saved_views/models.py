@@ -13,7 +13,7 @@ MAX_NAME_LENGTH = 60
 
 
 class SavedViewQuerySet(models.QuerySet["SavedView"]):
-    def for_reader(self, owner: Any, reach: "AuditScope") -> "SavedViewQuerySet":
+    def for_reader(self, owner: Any, reach: "AuditScope") -> SavedViewQuerySet:
         """Return the user's own views and those shared with projects that the user can audit."""
         shared = Q(project__isnull=False)
         if not reach.is_global:

@@ -72,7 +72,7 @@ class TimestampVerifier:
         self._roots = list(roots)
 
     @classmethod
-    def from_file(cls, file: Path) -> "TimestampVerifier":
+    def from_file(cls, file: Path) -> TimestampVerifier:
         """Load the root certificates from a PEM file.
 
         Raises:

@@ -70,7 +70,7 @@ def read_s3_credentials(file: str) -> Credentials:
         return Credentials(section[_KEY_ID], section[_SECRET], section.get(_SESSION))
     except OSError as error:
         raise NotKept(f"Cannot read {file}: {error.strerror}.") from error
-    except (configparser.Error, KeyError, UnicodeError):
+    except configparser.Error, KeyError, UnicodeError:
         # Drop the original error, which may contain the secret.
         raise NotKept(
             f"{file} contains no valid credentials. Add [{_SECTION}], {_KEY_ID} = … and {_SECRET} "

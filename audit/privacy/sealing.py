@@ -67,7 +67,7 @@ def unseal(sealed: Mapping[str, Mapping[str, str]], keys: SubjectKeys) -> Iterat
                 plaintext = key.cipher.decrypt(
                     raw[:_NONCE_BYTES], raw[_NONCE_BYTES:], _build_associated_data(owner, field)
                 )
-            except (InvalidTag, ValueError):
+            except InvalidTag, ValueError:
                 # The ciphertext was moved, modified or inserted directly. The value is lost, but
                 # the page must still render.
                 log.exception("disclosure_is_not_what_was_sealed", subjects=owner, field=field)

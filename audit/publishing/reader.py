@@ -39,7 +39,7 @@ class LogFiles:
         for path in (tile.path, Tile(tile.level, tile.index).path):
             try:
                 return (self.directory / path).read_bytes()
-            except (FileNotFoundError, NotADirectoryError):
+            except FileNotFoundError, NotADirectoryError:
                 continue
         partials = self.directory / f"{Tile(tile.level, tile.index).path}.p"
         files = partials.glob("*") if isinstance(partials, Path) else partials.iter_files()

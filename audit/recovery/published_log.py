@@ -42,7 +42,7 @@ class PublishedLog:
             checkpoint, _, note = open_checkpoint(raw, [use.key for use in self.state.keys])
         except StorageUnavailable:
             raise
-        except (OSError, TlogError):
+        except OSError, TlogError:
             return None
         return note if checkpoint == self.state.checkpoint else None
 

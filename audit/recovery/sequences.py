@@ -57,7 +57,7 @@ def _get_stream_prefix(model: type[models.Model]) -> str:
     """Return the model's stream prefix, or an empty string if its streams do not use its ID."""
     try:
         stream = str(getattr(model(pk=_SAMPLE_ID), "audit_stream", ""))
-    except (ObjectDoesNotExist, AttributeError, ValueError):
+    except ObjectDoesNotExist, AttributeError, ValueError:
         return ""  # the model uses its parent's stream, and this sample instance has no parent
     kind, _, number = stream.partition("/")
     return kind if number == str(_SAMPLE_ID) else ""

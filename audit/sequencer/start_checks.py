@@ -57,5 +57,5 @@ def read_published_checkpoint(directory: LogPath) -> Checkpoint | None:
         return Checkpoint.from_text(Note.parse((directory / CHECKPOINT_FILE).read_bytes()).text)
     except StorageUnavailable:
         raise
-    except (OSError, MalformedDocument):
+    except OSError, MalformedDocument:
         return None

@@ -153,7 +153,7 @@ class Signer:
             return open_checkpoint(raw, keys)[0]
         except StorageUnavailable:
             raise
-        except (OSError, TlogError):
+        except OSError, TlogError:
             return None
 
     # Keys
@@ -210,7 +210,7 @@ class Signer:
             existing = Note.parse(path.read_bytes())
         except StorageUnavailable:
             raise
-        except (OSError, TlogError):
+        except OSError, TlogError:
             existing = Note("", ())
         if existing.text == checkpoint.text:
             own_keys = {(signature.name, signature.key_id) for signature in note.signatures}
@@ -271,5 +271,5 @@ def _read_key_history(directory: LogPath) -> tuple[SigningKeyPeriod, ...]:
         )
     except StorageUnavailable:
         raise
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return ()

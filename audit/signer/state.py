@@ -60,7 +60,7 @@ class SignerState:
         """Return whether a key is an initial key or was announced in the log."""
         return not self.keys or vkey in self.announced or vkey in {use.vkey for use in self.keys}
 
-    def signed_by(self, vkeys: list[str]) -> "SignerState":
+    def signed_by(self, vkeys: list[str]) -> SignerState:
         """Return a state in which exactly these keys are current."""
         uses = [
             replace(
@@ -90,7 +90,7 @@ class SignerState:
         write_atomically(path, json.dumps(document, indent=1).encode() + b"\n", mode=0o600)
 
     @classmethod
-    def load(cls, path: Path) -> "SignerState | None":
+    def load(cls, path: Path) -> SignerState | None:
         """Return the saved state, or None if there is no state file.
 
         Raises:

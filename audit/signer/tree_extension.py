@@ -130,7 +130,7 @@ def _are_tiles_intact(directory: LogPath, size: int) -> bool:
             _has_valid_length(tile, (directory / tile.path).stat().st_size)
             for tile in iter_tiles(size)
         )
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
 
 
@@ -152,7 +152,7 @@ def parse_announced_key(entry: bytes) -> str | None:
             if body["type"] == _KEY_ROTATED_EVENT
             else None
         )
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         # Anyone with the application's database credentials can write such an entry, so it must not
         # crash the signer.
         return None

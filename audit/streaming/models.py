@@ -54,7 +54,7 @@ class BodyLayout(models.TextChoices):
 
 
 class DestinationQuerySet(models.QuerySet["Destination"]):
-    def due(self, now: "datetime") -> "DestinationQuerySet":
+    def due(self, now: "datetime") -> DestinationQuerySet:
         """Return the unleased destinations that are due for delivery."""
         return self.filter(
             build_unleased_filter(now),
@@ -174,7 +174,7 @@ class Destination(models.Model):
 
 
 class DeadLetterQuerySet(models.QuerySet["DeadLetter"]):
-    def open(self) -> "DeadLetterQuerySet":
+    def open(self) -> DeadLetterQuerySet:
         """Return the events that are neither delivered nor dismissed."""
         return self.filter(delivered_at=None, dismissed_at=None)
 

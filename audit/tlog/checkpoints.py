@@ -34,7 +34,7 @@ class Checkpoint:
         return f"{self.origin}\n{self.size}\n{to_base64(self.root)}\n"
 
     @classmethod
-    def from_text(cls, text: str) -> "Checkpoint":
+    def from_text(cls, text: str) -> Checkpoint:
         """Parse a checkpoint, ignoring extension lines.
 
         Raises:

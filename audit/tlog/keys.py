@@ -58,7 +58,7 @@ class VerifierKey:
         return _key_id(self.name, self.type, self.public)
 
     @classmethod
-    def parse(cls, vkey: str) -> "VerifierKey":
+    def parse(cls, vkey: str) -> VerifierKey:
         """Parse a verifier key.
 
         Raises:
@@ -117,7 +117,7 @@ class SigningKey:
     seed: bytes
 
     @classmethod
-    def generate(cls, name: str, kind: SignatureType = SignatureType.ED25519) -> "SigningKey":
+    def generate(cls, name: str, kind: SignatureType = SignatureType.ED25519) -> SigningKey:
         """Generate a new key.
 
         Raises:
@@ -127,7 +127,7 @@ class SigningKey:
         return cls(name, kind, os.urandom(SEED_SIZE))
 
     @classmethod
-    def parse(cls, text: str) -> "SigningKey":
+    def parse(cls, text: str) -> SigningKey:
         """Parse an encoded signer key.
 
         Raises:
@@ -151,7 +151,7 @@ class SigningKey:
             raise MalformedDocument(f"The hash in the signer key {name} does not match the key.")
         return key
 
-    def with_name(self, name: str) -> "SigningKey":
+    def with_name(self, name: str) -> SigningKey:
         """Return the same secret under a new name, which verifiers treat as a different key."""
         validate_key_name(name)
         return SigningKey(name, self.type, self.seed)

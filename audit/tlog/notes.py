@@ -29,7 +29,7 @@ class Signature:
         return f"\u2014 {self.name} {to_base64(self.key_id + self.payload)}\n"
 
     @classmethod
-    def from_line(cls, line: str) -> "Signature":
+    def from_line(cls, line: str) -> Signature:
         """Parse a signature line without its newline.
 
         Raises:
@@ -73,7 +73,7 @@ class Note:
         return (self.text + "\n" + "".join(map(str, self.signatures))).encode()
 
     @classmethod
-    def parse(cls, raw: bytes) -> "Note":
+    def parse(cls, raw: bytes) -> Note:
         """Parse a signed note without verifying it.
 
         Raises:
@@ -115,7 +115,7 @@ class Note:
             raise InvalidSignature(f"The note is not signed by a trusted key ({names}).")
         return verified
 
-    def with_signatures(self, signatures: Iterable[Signature]) -> "Note":
+    def with_signatures(self, signatures: Iterable[Signature]) -> Note:
         """Return the note with added signatures, which replace earlier ones by the same keys."""
         new = list(signatures)
         replaced = {(signature.name, signature.key_id) for signature in new}

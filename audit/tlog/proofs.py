@@ -38,7 +38,7 @@ class InclusionProof:
         return "\n".join(lines).encode() + self.checkpoint
 
     @classmethod
-    def parse(cls, raw: bytes) -> "InclusionProof":
+    def parse(cls, raw: bytes) -> InclusionProof:
         """Parse a proof without verifying it.
 
         Raises:

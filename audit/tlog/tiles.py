@@ -50,7 +50,7 @@ class Tile:
         return f"tile/{level}/{'/'.join(groups)}{partial}"
 
     @classmethod
-    def from_path(cls, path: str) -> "Tile":
+    def from_path(cls, path: str) -> Tile:
         """Parse a tile path.
 
         Raises:
@@ -151,7 +151,7 @@ class TreeEdge:
         if [len(level) for level in self.levels] != _widths(size):
             raise ValueError(f"The partial tiles do not match a tree of size {size}.")
 
-    def copy(self) -> "TreeEdge":
+    def copy(self) -> TreeEdge:
         return TreeEdge(self.size, self.levels)
 
     def extend(self, leaves: Iterable[bytes]) -> Iterator[tuple[Tile, bytes]]:

@@ -163,7 +163,7 @@ class CosignatureCollector:
                 signer.execute(_INSERT_QUORUM_SQL, [checkpoint.pk])
 
     def _cosigners(
-        self, signer: "psycopg.Connection[tuple[str]]", checkpoint: Checkpoint
+        self, signer: psycopg.Connection[tuple[str]], checkpoint: Checkpoint
     ) -> list[VerifierKey]:
         """Verify the stored cosignatures again and return their keys."""
         lines = signer.execute(_COSIGNATURE_LINES_SQL, [checkpoint.pk]).fetchall()

@@ -31,7 +31,7 @@ class CheckpointSubmission:
         return "\n".join(lines).encode() + self.checkpoint
 
     @classmethod
-    def parse(cls, raw: bytes) -> "CheckpointSubmission":
+    def parse(cls, raw: bytes) -> CheckpointSubmission:
         """Parse a request body without verifying it.
 
         Raises:

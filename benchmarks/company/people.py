@@ -46,7 +46,7 @@ class Account:
     """A person or CI account, with its credentials and the projects in which it has a role."""
 
     user: User
-    services: list["Service"] = field(default_factory=list, repr=False)
+    services: list[Service] = field(default_factory=list, repr=False)
     token: str = ""
     session: str = ""
 

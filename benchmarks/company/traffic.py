@@ -158,7 +158,7 @@ class Traffic:
             call = steps.send(call.send(self.port))
         self._changes.append((service, steps, call))
 
-    def split(self, count: int) -> "Traffic":
+    def split(self, count: int) -> Traffic:
         """Return traffic with ``count`` changes of its own, which are all at the same step."""
         other = copy.copy(self)
         other._changes = deque()  # noqa: SLF001 -- the same class

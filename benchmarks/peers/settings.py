@@ -5,7 +5,6 @@ import os
 import dj_database_url
 
 SECRET_KEY = os.environ["SECRET_KEY"]
-DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 USE_TZ = True
 _OWNER = os.environ.get("GATEHOUSE_DB_ROLE") == "owner"
 _URL = os.environ["DATABASE_OWNER_URL" if _OWNER else "DATABASE_URL"]

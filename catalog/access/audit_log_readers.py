@@ -53,7 +53,7 @@ def get_audit_scope(user: User | AnonymousUser) -> AuditScope:
 
 
 @compiled_values
-def _load_audited_projects(user: int, now: datetime) -> "QuerySet[Project, tuple[str]]":
+def _load_audited_projects(user: int, now: datetime) -> QuerySet[Project, tuple[str]]:
     grants = ProjectUserObjectPermission.objects.with_permission(
         Permission.VIEW_AUDIT.codename, now
     )

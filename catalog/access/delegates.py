@@ -46,7 +46,7 @@ def _has_left_team() -> Q:
     return Q(~Exists(as_member), stands_for__team__isnull=False)
 
 
-def find_delegations_to_start() -> "QuerySet[Deputy]":
+def find_delegations_to_start() -> QuerySet[Deputy]:
     """Return the delegations whose absence has started but that have no membership yet."""
     now = timezone.now()
     return (
@@ -66,7 +66,7 @@ def find_delegations_to_start() -> "QuerySet[Deputy]":
     )
 
 
-def find_delegations_to_end() -> "QuerySet[Deputy]":
+def find_delegations_to_end() -> QuerySet[Deputy]:
     """Return the delegations that are still active although the absence or the delegated role has ended."""
     has_ended = (
         Q(absence__ended_at__isnull=False)

@@ -63,7 +63,7 @@ def _approve(change: ConfigChange, comment: str, by: User) -> ConfigChange:
         change.result_id = replay_action(change)
     except NotPermitted:
         reason = "The proposer no longer has permission to make this change."
-    except (ConfigChangeOutdated, Conflict, InvalidInput, NotFound):
+    except ConfigChangeOutdated, Conflict, InvalidInput, NotFound:
         reason = "The configuration has changed since this change was proposed."
     else:
         return close_config_change(change, ConfigChangeState.APPLIED, comment, by=by)

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from django import forms
 from django.db.models import Model, QuerySet
@@ -23,8 +23,6 @@ from catalog.errors import NotFound
 from catalog.models import ApiToken, Environment, Project, User
 from catalog.models import TokenScope as Scope
 from catalog.models.project import find_environment
-
-ModelT = TypeVar("ModelT", bound=Model)
 
 
 class BaseApiView(GenericAPIView[Any]):
@@ -126,7 +124,7 @@ def _get_shared_serializer(
     return serializer()
 
 
-def get_or_not_found(queryset: QuerySet[ModelT, Any], label: str) -> ModelT:
+def get_or_not_found[ModelT: Model](queryset: QuerySet[ModelT, Any], label: str) -> ModelT:
     """Return the first row, or raise ``NotFound``. ``label`` completes the message: "no team web"."""
     row: ModelT | None = queryset.first()
     if row is None:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Model, QuerySet
 from django_filters import rest_framework as filters
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -11,7 +11,7 @@ from rest_framework.response import Response
 from catalog.actions.end_membership import end_membership
 from catalog.actions.grant_membership import grant_membership
 from catalog.api.confirmable import ConfirmableSerializer
-from catalog.api.endpoint import BaseApiView, ModelT, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     RelatedNamesField,
@@ -142,7 +142,7 @@ def resolve_names(project: Project, fields: dict[str, Any]) -> dict[str, Any]:
     return resolved
 
 
-def get_or_invalid(field: str, name: str, queryset: QuerySet[ModelT]) -> ModelT:
+def get_or_invalid[ModelT: Model](field: str, name: str, queryset: QuerySet[ModelT]) -> ModelT:
     """Return the first row, or raise ``InvalidInput`` for the field that named it."""
     instance = queryset.first()
     if instance is None:

@@ -1,7 +1,7 @@
 """Decorators that describe API operations in the OpenAPI document."""
 
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import OpenApiParameter, OpenApiResponse, extend_schema
@@ -9,10 +9,8 @@ from rest_framework.serializers import Serializer
 
 from catalog.models import TokenScope as Scope
 
-ViewT = TypeVar("ViewT", bound=Callable[..., Any])
 
-
-def api_operation(  # noqa: PLR0913 -- mostly optional keyword arguments
+def api_operation[ViewT: Callable[..., Any]](  # noqa: PLR0913 -- mostly optional keyword arguments
     tag: str,
     summary: str,
     *,

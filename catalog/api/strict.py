@@ -23,7 +23,8 @@ class StrictSerializer(serializers.Serializer[Any]):
         except serializers.ValidationError as error:
             detail = error.detail
             if isinstance(detail, dict):
-                raise serializers.ValidationError({**extra_errors, **detail}) from error
+                errors: dict[Any, Any] = {**extra_errors, **detail}
+                raise serializers.ValidationError(errors) from error
             raise
         if extra_errors:
             raise serializers.ValidationError(extra_errors)
@@ -80,9 +81,8 @@ class StrictChoiceField(serializers.ChoiceField):
     def __init__(self, choices: Any, **options: Any) -> None:
         super().__init__(choices, **options)
         choice_list = ", ".join(str(choice) for choice in self.choices)
-        self.error_messages["invalid_choice"] = (
-            f"{{input!r:.80}} is not a valid choice. Choose from: {choice_list}."
-        )
+        message = f"{{input!r:.80}} is not a valid choice. Choose from: {choice_list}."
+        self.error_messages = {**self.error_messages, "invalid_choice": message}
 
     def to_internal_value(self, data: Any) -> Any:
         """Validate that the value is one of the choices."""

@@ -1,7 +1,7 @@
 """Match the authors of commits and models to accounts."""
 
 from collections.abc import Collection, Mapping
-from typing import Final, TypeAlias
+from typing import Final
 
 from django.conf import settings
 from django.db.models import QuerySet
@@ -12,7 +12,7 @@ from catalog.artifacts.coding_agents import is_coding_agent
 from catalog.models import Identity, IdentityClaim, IdentityKind, User
 from common.db.compiled_query import compiled_query
 
-IdentityKey: TypeAlias = tuple[str, str]
+type IdentityKey = tuple[str, str]
 """An identity's kind, and its value in lower case."""
 
 IDENTITY_KINDS: Final = {

@@ -6,7 +6,7 @@ confirmed, so that one person cannot turn an honest approval into a self-approva
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import combinations
-from typing import Final, TypeAlias
+from typing import Final
 
 from django.utils import timezone
 
@@ -14,7 +14,7 @@ from catalog.access.delegations import load_delegations
 from catalog.artifacts.authors import merge_authors
 from catalog.models import ArtifactVersion, User
 
-Declarer: TypeAlias = list[int]
+type Declarer = list[int]
 """The ID of the person who named an author, followed by those whose delegate they were."""
 ADMITTED_KEY: Final = "admitted"
 """Beside the positions in ``author_statements``: the IDs of the people who vouched in person."""

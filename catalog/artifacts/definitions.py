@@ -37,7 +37,7 @@ def _is_name(value: Any) -> bool:
 def _is_date(value: Any) -> bool:
     try:
         return bool(date.fromisoformat(value).isoformat() == value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
 
 
@@ -93,7 +93,7 @@ def clean_definition(kind: str, content: Mapping[str, Any] | None, digest: str) 
         raise InvalidInput.for_field("definition", " ".join(problems))
     try:
         document = serialize_definition(kind, content or {})
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise InvalidInput.for_field(
             "definition",
             "The definition has invalid Unicode, a number out of range or too many levels. "

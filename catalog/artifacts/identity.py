@@ -11,7 +11,7 @@ import posixpath
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import reduce
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 from urllib.parse import unquote
 
 from django.db.models import BooleanField, Func, Q, QuerySet
@@ -20,7 +20,7 @@ from catalog.models import ArtifactKind, ArtifactVersion, Definition
 from common.db.compiled_query import Placeholder, compiled_query
 from common.http.addresses import normalize_url
 
-SameContent: TypeAlias = Mapping[int, Sequence[ArtifactVersion]]
+type SameContent = Mapping[int, Sequence[ArtifactVersion]]
 """Version ID → the other versions with its content, oldest first."""
 
 READ_BY_DIGEST: Final = {ArtifactKind.CHART, ArtifactKind.PROMPT, ArtifactKind.HOSTED_MODEL}

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from django.db.models import QuerySet
 
@@ -12,8 +12,6 @@ from catalog.artifacts.rebuild_labels import BuildLabel, is_build_of, parse_buil
 from catalog.models import ArtifactVersion, CommitList, Project, User
 
 _RANGE_FIELDS: Final = ("authors_since", "registered_since", "starting_commit", "source_paths")
-
-Build = TypeVar("Build")
 
 
 class BuildOrigin(NamedTuple):
@@ -25,7 +23,7 @@ class BuildOrigin(NamedTuple):
     """The account's ID, and the confirmations that it awaits."""
 
 
-def select_usable_builds(
+def select_usable_builds[Build](
     builds: Sequence[Build], get_origin: Callable[[Build], BuildOrigin], caller: User
 ) -> list[Build]:
     """Return confirmed CI's builds and the caller's own or, without any, those of the first builder."""

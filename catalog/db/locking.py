@@ -10,17 +10,15 @@ PostgreSQL reads the locked row again but keeps the joined rows, so the join wou
 
 from collections.abc import Callable, Iterable
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from django.db import models
 
 from catalog.models import Project
 from common.db.compiled_query import compiled_query
 
-ModelT = TypeVar("ModelT", bound=models.Model)
 
-
-def lock_row(row: ModelT) -> ModelT:
+def lock_row[ModelT: models.Model](row: ModelT) -> ModelT:
     """Reload the row and lock it until the transaction ends."""
     # Not type(): request.user is a lazy wrapper, and only __class__ returns the wrapped class.
     model: Any = row.__class__

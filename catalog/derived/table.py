@@ -2,7 +2,7 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import ClassVar, Generic, TypeVar
+from typing import ClassVar
 
 from django.db import connection, transaction
 from django.db.models import QuerySet
@@ -10,10 +10,8 @@ from django.db.models import QuerySet
 from catalog.models import StaleMark
 from common.db.snapshot import read_snapshot
 
-Answer = TypeVar("Answer")
 
-
-class DerivedTable(ABC, Generic[Answer]):
+class DerivedTable[Answer](ABC):
     """Stored answers, one for each key, such as the ID of a project.
 
     An answer may be read only if its key has no ``StaleMark`` and is not outdated.
@@ -50,13 +48,13 @@ class DerivedTable(ABC, Generic[Answer]):
     def marks(self) -> QuerySet[StaleMark]:
         return StaleMark.objects.filter(table_name=self.name)
 
-    def spread_marks(self) -> None:
+    def spread_marks(self) -> None:  # noqa: B027 -- optional
         """Replace the marks of inputs that many keys share with marks of those keys.
 
         Until then, ``get_outdated_keys`` must return the keys.
         """
 
-    def prepare(self, keys: Collection[int]) -> None:
+    def prepare(self, keys: Collection[int]) -> None:  # noqa: B027 -- optional
         """Write any missing inputs of the keys, before they are refreshed."""
 
     def get_stale_keys(self) -> set[int]:

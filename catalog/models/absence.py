@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class AbsenceQuerySet(models.QuerySet["Absence"]):
     """Queries for absences."""
 
-    def visible_to(self, user: "User") -> "AbsenceQuerySet":
+    def visible_to(self, user: "User") -> AbsenceQuerySet:
         """Return the user's own absences and those of the members of visible projects."""
         memberships = Membership.objects.filter(
             project__in=Project.objects.visible_to(user), ended_at=None
@@ -29,7 +29,7 @@ class AbsenceQuerySet(models.QuerySet["Absence"]):
             | models.Q(person__teams__in=memberships.values("team"))
         ).distinct()
 
-    def current_or_upcoming(self, at: "datetime | None" = None) -> "AbsenceQuerySet":
+    def current_or_upcoming(self, at: "datetime | None" = None) -> AbsenceQuerySet:
         """Return the absences that are current or upcoming at ``at`` (default: now)."""
         return self.filter(ended_at=None, ends_at__gt=timezone.now() if at is None else at)
 

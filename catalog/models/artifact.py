@@ -49,7 +49,7 @@ class ArtifactKind(models.TextChoices):
 class ArtifactQuerySet(models.QuerySet["Artifact"]):
     """Queries for artifacts."""
 
-    def named(self, name: str) -> "ArtifactQuerySet":
+    def named(self, name: str) -> ArtifactQuerySet:
         """Return the artifact with this name or, failing that, this name in its model registry."""
         exact = Artifact.objects.filter(project=models.OuterRef("project"), name=name)
         in_registry = models.Q(registry_name=name) & ~models.Q(registry_name="")
@@ -96,7 +96,7 @@ class Artifact(models.Model):
 class ArtifactVersionQuerySet(models.QuerySet["ArtifactVersion"]):
     """Queries for artifact versions."""
 
-    def visible_to(self, user: "User") -> "ArtifactVersionQuerySet":
+    def visible_to(self, user: "User") -> ArtifactVersionQuerySet:
         """Return the versions in the projects that the user can see."""
         return self.filter(artifact__project__in=Project.objects.visible_to(user))
 

@@ -31,16 +31,16 @@ class ConfigChangeState(models.TextChoices):
 class ConfigChangeQuerySet(models.QuerySet["ConfigChange"]):
     """Queries for configuration changes."""
 
-    def pending(self) -> "ConfigChangeQuerySet":
+    def pending(self) -> ConfigChangeQuerySet:
         """Return the changes that still need a decision."""
         return self.filter(state=ConfigChangeState.PENDING)
 
-    def with_related(self) -> "ConfigChangeQuerySet":
+    def with_related(self) -> ConfigChangeQuerySet:
         """Annotate ``has_related``: whether other changes are part of the same review."""
         related = ConfigChange.objects.filter(review=models.OuterRef("review"))
         return self.annotate(has_related=models.Exists(related.exclude(pk=models.OuterRef("pk"))))
 
-    def visible_to(self, user: "User") -> "ConfigChangeQuerySet":
+    def visible_to(self, user: "User") -> ConfigChangeQuerySet:
         """Return changes in the user's projects, and organization-wide ones that concern the user."""
         if user.is_superuser and user.is_active:
             return self
@@ -61,7 +61,7 @@ class ConfigChangeQuerySet(models.QuerySet["ConfigChange"]):
             | (models.Q(project=None) & concerned)
         )
 
-    def for_display(self, user: "User") -> "ConfigChangeQuerySet":
+    def for_display(self, user: "User") -> ConfigChangeQuerySet:
         """Return the visible changes, with ``visible_environments`` prefetched for the user."""
         environments = Environment.objects.visible_to(user).select_related("project")
         return (

@@ -14,10 +14,10 @@ from catalog.models.user import User
 class InvitationQuerySet(models.QuerySet["Invitation"]):
     """Queries for invitations."""
 
-    def unexpired(self) -> "InvitationQuerySet":
+    def unexpired(self) -> InvitationQuerySet:
         return self.filter(expires_at__gt=timezone.now())
 
-    def visible_to(self, user: User) -> "InvitationQuerySet":
+    def visible_to(self, user: User) -> InvitationQuerySet:
         """Leave out invitations to hidden projects. The caller checks the global permission."""
         visible = models.Q(project=None) | models.Q(project__in=Project.objects.visible_to(user))
         return self.filter(visible).select_related("project", "role", "invited_by")

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class TeamQuerySet(models.QuerySet["Team"]):
-    def in_use(self) -> "TeamQuerySet":
+    def in_use(self) -> TeamQuerySet:
         """Return the teams that are not retired."""
         return self.filter(retired_at=None)
 
@@ -109,7 +109,7 @@ class Role(models.Model):
 class MembershipQuerySet(models.QuerySet["Membership"]):
     """Queries for memberships."""
 
-    def of_user_in(self, user: "User", environment: Environment) -> "MembershipQuerySet":
+    def of_user_in(self, user: "User", environment: Environment) -> MembershipQuerySet:
         """Return those of the user and their teams that cover the environment."""
         return self.filter(
             models.Q(user=user) | models.Q(team__members=user),
@@ -117,7 +117,7 @@ class MembershipQuerySet(models.QuerySet["Membership"]):
             project=environment.project_id,
         )
 
-    def active(self, at: "datetime | None" = None) -> "MembershipQuerySet":
+    def active(self, at: "datetime | None" = None) -> MembershipQuerySet:
         """Return the memberships that are active at ``at`` (default: now)."""
         timestamp = timezone.now() if at is None else at
         return self.filter(ended_at=None).filter(

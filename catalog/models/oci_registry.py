@@ -12,7 +12,7 @@ from catalog.models.project import Project
 class OciRegistryQuerySet(models.QuerySet["OciRegistry"]):
     """Queries for registries."""
 
-    def active(self) -> "OciRegistryQuerySet":
+    def active(self) -> OciRegistryQuerySet:
         """Return the registries that have not been removed."""
         return self.filter(removed_at=None)
 

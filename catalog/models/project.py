@@ -38,11 +38,11 @@ class RiskTier(models.TextChoices):
 class ProjectQuerySet(models.QuerySet["Project"]):
     """Queries for projects."""
 
-    def for_team(self, team_id: int) -> "ProjectQuerySet":
+    def for_team(self, team_id: int) -> ProjectQuerySet:
         """Return the projects in which the team has a role."""
         return self.filter(memberships__team=team_id, memberships__ended_at=None).distinct()
 
-    def visible_to(self, user: "User") -> "ProjectQuerySet":
+    def visible_to(self, user: "User") -> ProjectQuerySet:
         """Return the projects that the user can see. Start every lookup with this method."""
         if can_view_all_projects(user):
             return self
@@ -152,9 +152,7 @@ class CurrentOrFormerNameLookup(models.Lookup):
     def as_sql(self, compiler: Any, connection: Any) -> tuple[str, Any]:
         """Compare the value with ``name`` and ``former_names``."""
         name, parameters = self.process_rhs(compiler, connection)
-        return environment_name_matches_sql(
-            compiler.quote_name(self.lhs.alias), name
-        ), parameters
+        return environment_name_matches_sql(compiler.quote_name(self.lhs.alias), name), parameters
 
 
 def environment_name_matches_sql(table: str, name: str) -> str:
@@ -165,23 +163,23 @@ def environment_name_matches_sql(table: str, name: str) -> str:
 class EnvironmentQuerySet(models.QuerySet["Environment"]):
     """Queries for environments."""
 
-    def visible_to(self, user: "User") -> "EnvironmentQuerySet":
+    def visible_to(self, user: "User") -> EnvironmentQuerySet:
         """Return the environments of the projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def with_names(self, names: Sequence[str]) -> "EnvironmentQuerySet":
+    def with_names(self, names: Sequence[str]) -> EnvironmentQuerySet:
         """Return the environments that have or had one of these names."""
         return self.filter(models.Q(name__in=names) | models.Q(former_names__overlap=list(names)))
 
-    def in_use(self) -> "EnvironmentQuerySet":
+    def in_use(self) -> EnvironmentQuerySet:
         """Return the environments that are not retired."""
         return self.filter(retired_at=None)
 
-    def protected(self) -> "EnvironmentQuerySet":
+    def protected(self) -> EnvironmentQuerySet:
         """Return the protected environments, including retired ones, which can be reinstated."""
         return self.filter(protected=True)
 
-    def unprotected_production(self) -> "EnvironmentQuerySet":
+    def unprotected_production(self) -> EnvironmentQuerySet:
         """Return the production environments in use that one person can reconfigure."""
         return self.in_use().filter(tier=Tier.PRODUCTION, protected=False)
 
@@ -280,7 +278,7 @@ class Environment(models.Model):
 class GrantQuerySet(models.QuerySet[Any]):
     """Queries for permission grants. Expired grants are ignored even if their rows still exist."""
 
-    def with_permission(self, codename: str, at: "datetime | None" = None) -> "GrantQuerySet":
+    def with_permission(self, codename: str, at: datetime | None = None) -> GrantQuerySet:
         """Return the unexpired grants that give the permission to active users."""
         return self.filter(
             models.Q(expires_at=None)
@@ -289,7 +287,7 @@ class GrantQuerySet(models.QuerySet[Any]):
             permission__codename__in=get_granting_codenames(codename),
         )
 
-    def granted_to(self, user: "User", codename: str) -> "GrantQuerySet":
+    def granted_to(self, user: "User", codename: str) -> GrantQuerySet:
         """Return the user's unexpired grants of one permission."""
         return self.with_permission(codename).filter(user=user)
 

@@ -25,13 +25,13 @@ class QuarantineKind(models.TextChoices):
 class QuarantineQuerySet(models.QuerySet["Bar"]):
     """Queries for quarantines."""
 
-    def visible_to(self, user: "User") -> "QuarantineQuerySet":
+    def visible_to(self, user: "User") -> QuarantineQuerySet:
         """Return the quarantines that apply to the projects that the user can see."""
         return self.filter(
             models.Q(everywhere=True) | models.Q(project__in=Project.objects.visible_to(user))
         )
 
-    def redacted_for(self, user: "User") -> "QuarantineQuerySet":
+    def redacted_for(self, user: "User") -> QuarantineQuerySet:
         """Return the visible quarantines, annotated with ``visible_project`` and ``visible_label``.
 
         A quarantine for all projects shows its digest and reason to everyone. Its project and label
@@ -49,17 +49,17 @@ class QuarantineQuerySet(models.QuerySet["Bar"]):
             ),
         )
 
-    def active(self) -> "QuarantineQuerySet":
+    def active(self) -> QuarantineQuerySet:
         """Return the quarantines that have not been removed."""
         return self.filter(lifted_at=None)
 
-    def applying_to(self, project: int | Combinable) -> "QuarantineQuerySet":
+    def applying_to(self, project: int | Combinable) -> QuarantineQuerySet:
         """Return the quarantines that apply to the project, including removed ones."""
         return self.filter(models.Q(everywhere=True) | models.Q(project=project))
 
     def for_digests(
         self, digests: Collection[str | Combinable], project: int | Combinable
-    ) -> "QuarantineQuerySet":
+    ) -> QuarantineQuerySet:
         """Return the quarantines of these digests that apply to the project, including removed ones."""
         return self.applying_to(project).filter(digest__in=digests)
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 class ServiceAccountQuerySet(models.QuerySet["ServiceAccount"]):
     """Queries for service accounts."""
 
-    def visible_to(self, user: "User") -> "ServiceAccountQuerySet":
+    def visible_to(self, user: "User") -> ServiceAccountQuerySet:
         """Return the service accounts of the projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
@@ -72,12 +72,12 @@ TRUST_SCOPES = (*CI_JOB_SCOPES, TokenScope.DEPLOYMENTS, TokenScope.SNAPSHOTS)
 class ApiTokenQuerySet(models.QuerySet["ApiToken"]):
     """Queries for API tokens."""
 
-    def usable(self, at: "datetime | None" = None) -> "ApiTokenQuerySet":
+    def usable(self, at: "datetime | None" = None) -> ApiTokenQuerySet:
         """Return the tokens of active accounts that are neither revoked nor expired."""
         timestamp = at or timezone.now()
         return self.filter(revoked_at=None, expires_at__gt=timestamp, user__is_active=True)
 
-    def expiring(self) -> "ApiTokenQuerySet":
+    def expiring(self) -> ApiTokenQuerySet:
         """Return the usable tokens that expire soon, except short-lived ones."""
         return self.usable().filter(
             expires_at__lt=timezone.now() + NOTICE_PERIOD,

@@ -3,17 +3,15 @@
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import Any
 
 from django.apps import apps
 from django.db.models import Model
 
-T = TypeVar("T")
-
 _dataclasses: dict[str, type] = {}
 
 
-def storable(name: str) -> Callable[[type[T]], type[T]]:
+def storable[T](name: str) -> Callable[[type[T]], type[T]]:
     """Allow a dataclass as an argument. ``name`` and the field names are stored, so they must not change."""
 
     def register(cls: type[T]) -> type[T]:

@@ -20,7 +20,7 @@ class Overlap:
     paths: frozenset[str] = frozenset()
     """The shared files and directories, if the destination has files."""
 
-    def covers(self, overlap: "Overlap") -> bool:
+    def covers(self, overlap: Overlap) -> bool:
         """Return whether the given overlap is this one or a part of it."""
         return (self.environment, self.other, self.key) == (
             overlap.environment,

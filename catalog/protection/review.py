@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache, wraps
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, cast
 
 from django.core.exceptions import ImproperlyConfigured, ObjectDoesNotExist
 from django.db import transaction
@@ -36,9 +36,6 @@ from catalog.protection.proposal_context import get_proposal_context
 from catalog.protection.reviewers import find_authors, find_controllers, find_reviewers
 from common.plugins import load_app_modules, load_modules
 
-P = ParamSpec("P")
-R = TypeVar("R")
-
 _STATE_CHANGED = "The configuration has changed since this change was proposed."
 
 
@@ -60,7 +57,7 @@ _replay: ContextVar[_Replay | None] = ContextVar("config_change_replay", default
 _actions: dict[str, Callable[..., Any]] = {}
 
 
-def reviewed_action(name: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
+def reviewed_action[**P, R](name: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
     """Run an action in its own transaction, and store the call if it needs a second person.
 
     The action is defined in an app's ``actions`` package and takes the acting user as the keyword ``by``. Its
@@ -230,7 +227,7 @@ def replay_action(change: ConfigChange) -> int | None:
         # Older rows store a dotted path that ends in the name.
         action = reviewed_actions()[change.action.rpartition(".")[2]]
         args, kwargs = decode(change.arguments)
-    except (LookupError, ObjectDoesNotExist):
+    except LookupError, ObjectDoesNotExist:
         raise ConfigChangeOutdated(_STATE_CHANGED) from None
     replay = _Replay(change.pk, change.fingerprint, change.consenting_ids)
     token = _replay.set(replay)

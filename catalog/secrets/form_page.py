@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from django import forms
 from django.db.models import Q, Value
@@ -16,8 +16,6 @@ from catalog.secrets.models import ExposedSecret, SecretBinding, SecretSource, S
 from catalog.secrets.pasted import PastedSecret, add_pasted_secrets
 from catalog.views.page import FormPage, PageAction
 from common.db.nesting import call_nested
-
-FormT = TypeVar("FormT", bound=forms.Form)
 
 
 class CredentialAction(PageAction):
@@ -45,7 +43,9 @@ class CredentialFormPage(CredentialAction, FormPage):
     """A page with a single form that takes credentials."""
 
 
-def offer_secrets(form: FormT, projects: Iterable[Project], *sources: SecretSource) -> FormT:
+def offer_secrets[FormT: forms.Form](
+    form: FormT, projects: Iterable[Project], *sources: SecretSource
+) -> FormT:
     """Offer the projects' stored secrets, and the files of these directories that are bound to them."""
     exposed = ExposedSecret.objects.masked().values("name")
     stored = StoredSecret.objects.active().filter(project__in=projects).exclude(name__in=exposed)

@@ -29,7 +29,7 @@ class SecretSource(models.TextChoices):
 class SecretBindingQuerySet(models.QuerySet["SecretBinding"]):
     """Queries for secret bindings."""
 
-    def active(self) -> "SecretBindingQuerySet":
+    def active(self) -> SecretBindingQuerySet:
         """Return the bindings that have not been revoked."""
         return self.filter(revoked_at=None)
 
@@ -104,7 +104,7 @@ class SecretBinding(models.Model):
 class StoredSecretQuerySet(models.QuerySet["StoredSecret"]):
     """Queries for stored secrets."""
 
-    def active(self) -> "StoredSecretQuerySet":
+    def active(self) -> StoredSecretQuerySet:
         """Return the secrets that have not been deleted."""
         return self.exclude(ciphertext="")
 
@@ -192,11 +192,11 @@ class ExposureState(models.TextChoices):
 class ExposedSecretQuerySet(models.QuerySet["ExposedSecret"]):
     """Queries for exposed secrets."""
 
-    def open(self) -> "ExposedSecretQuerySet":
+    def open(self) -> ExposedSecretQuerySet:
         """Return those that no administrator has dealt with."""
         return self.filter(state__in=[ExposureState.NEW, ExposureState.REPORTED])
 
-    def masked(self) -> "ExposedSecretQuerySet":
+    def masked(self) -> ExposedSecretQuerySet:
         """Return those that must not be displayed."""
         return self.exclude(state=ExposureState.NOT_A_TOKEN)
 

@@ -2,19 +2,17 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from django import forms
 from django.db.models import Model, QuerySet
 from django.http import HttpRequest, QueryDict
 
-RowT = TypeVar("RowT", bound=Model)
-
 PAGE_SIZE = 50
 
 
 @dataclass(frozen=True)
-class KeysetPage(Generic[RowT]):
+class KeysetPage[RowT: Model]:
     """One page of rows and the URLs of the adjacent pages, which are empty at either end."""
 
     rows: list[RowT]
@@ -22,14 +20,14 @@ class KeysetPage(Generic[RowT]):
     after_url: str = ""
 
 
-def paginate(
+def paginate[RowT: Model](
     queryset: QuerySet[RowT],
     request: HttpRequest,
     *,
     key: str = "pk",
     descending: bool = False,
     size: int = PAGE_SIZE,
-    load_rows: Callable[["QuerySet[RowT]"], list[Any]] = list,
+    load_rows: Callable[[QuerySet[RowT]], list[Any]] = list,
 ) -> KeysetPage[RowT]:
     """Return the page selected by ``?after=`` or ``?before=``. Runs one query.
 

@@ -230,7 +230,7 @@ class BaseEnvironmentPage(ProjectPage):
         self._loaded_permissions = parse_permissions(orjson.loads(granted), self.caller)
         return environment
 
-    def get_environment_queryset(self) -> "QuerySet[Environment]":
+    def get_environment_queryset(self) -> QuerySet[Environment]:
         """Return the visible environments. Subclasses add the related objects they need."""
         return Environment.objects.visible_to(self.caller)
 
@@ -302,5 +302,5 @@ class SetEnvironmentProtection(LastReviewerWarningMixin, PageAction, BaseEnviron
         return self.environment_url
 
 
-def _prefetch_environments() -> "Prefetch[str, QuerySet[Environment]]":
+def _prefetch_environments() -> Prefetch[str, QuerySet[Environment]]:
     return Prefetch("environments", Environment.objects.in_use().order_by("position"))

@@ -195,7 +195,7 @@ def paginate_tokens(account: User, page: Page) -> KeysetPage[ApiToken]:
 
 
 def _paginate_accounts(
-    accounts: "QuerySet[ServiceAccount]", page: Page
+    accounts: QuerySet[ServiceAccount], page: Page
 ) -> KeysetPage[ServiceAccount]:
     usable = Q(user__api_tokens__revoked_at=None, user__api_tokens__expires_at__gt=timezone.now())
     annotated = accounts.select_related("user", "project").annotate(

@@ -161,7 +161,7 @@ class Sorting:
         field = ordered.query.annotations["sort_value"].output_field
         try:
             return (_ID_FIELD.clean(pk), _parse_value(field, value)) if separator else None
-        except (forms.ValidationError, ValueError, OverflowError):
+        except forms.ValidationError, ValueError, OverflowError:
             return None
 
     def _build_page_url(self, name: str, key: tuple[int, Any]) -> str:

@@ -80,7 +80,7 @@ class TokenPage(Page):
     form_class = PendingWorkForm
 
     @property
-    def tokens(self) -> "QuerySet[ApiToken]":
+    def tokens(self) -> QuerySet[ApiToken]:
         """The tokens that this page can show."""
         raise NotImplementedError
 
@@ -142,7 +142,7 @@ class ServiceAccountTokenPage(TokenPage, ServiceAccountPage):
     template_name = TokenPage.template_name
 
     @property
-    def tokens(self) -> "QuerySet[ApiToken]":
+    def tokens(self) -> QuerySet[ApiToken]:
         return ApiToken.objects.filter(user=self.account.user_id)
 
     @property
@@ -159,7 +159,7 @@ class ServiceAccountTokenPage(TokenPage, ServiceAccountPage):
             ("Service accounts", reverse("catalog:service-accounts")),
             (self.kwargs["username"], account_url),
         ]
-        context = TokenPage.get_context(self) | {
+        context: dict[str, Any] = TokenPage.get_context(self) | {
             "crumbs": crumbs,
             "revoke_url": reverse("catalog:revoke-token", args=self._get_url_args()),
             **self._get_replacement_context(),
@@ -193,7 +193,7 @@ class MyTokenPage(TokenPage):
     """``/account/tokens/<pk>/``."""
 
     @property
-    def tokens(self) -> "QuerySet[ApiToken]":
+    def tokens(self) -> QuerySet[ApiToken]:
         return ApiToken.objects.filter(user=self.caller)
 
     def get_success_url(self) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import date
 from functools import cached_property
-from typing import Any, Generic, NoReturn, ParamSpec, TypeVar
+from typing import Any, NoReturn
 
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.models import Field, Model, QuerySet
@@ -15,12 +15,10 @@ from django.db.models.expressions import RawSQL
 
 from common.db.raw_sql import fetch_rows
 
-P = ParamSpec("P")
-M = TypeVar("M", bound=Model)
-RowT = TypeVar("RowT")
 
-
-def compiled_query(*related: str) -> Callable[[Callable[P, QuerySet[M]]], Callable[P, list[M]]]:
+def compiled_query[**P, M: Model](
+    *related: str,
+) -> Callable[[Callable[P, QuerySet[M]]], Callable[P, list[M]]]:
     """Turn a function that returns a queryset into one that returns its rows.
 
     The function runs once, with a ``Placeholder`` for each argument, so it may only pass its arguments
@@ -36,7 +34,9 @@ def compiled_query(*related: str) -> Callable[[Callable[P, QuerySet[M]]], Callab
     return lambda build: _ModelQuery(build, related)
 
 
-def compiled_values(build: Callable[P, QuerySet[Any, Any]]) -> Callable[P, list[tuple[Any, ...]]]:
+def compiled_values[**P](
+    build: Callable[P, QuerySet[Any, Any]],
+) -> Callable[P, list[tuple[Any, ...]]]:
     """Like ``compiled_query``, for a function that returns a ``values_list()`` without JSON columns."""
     return CompiledQuery(build)
 
@@ -61,7 +61,7 @@ class Placeholder:
 
 
 @dataclass
-class CompiledQuery(Generic[P, RowT]):
+class CompiledQuery[**P, RowT]:
     """Runs the SQL of the queryset that ``build`` returns."""
 
     build: Callable[P, QuerySet[Any, Any]]
@@ -145,7 +145,7 @@ class _Part:
 
 
 @dataclass
-class _ModelQuery(CompiledQuery[P, M]):
+class _ModelQuery[**P, M: Model](CompiledQuery[P, M]):
     """Turns each row into a model instance with its related instances."""
 
     related: Sequence[str]
@@ -177,7 +177,7 @@ class _ModelQuery(CompiledQuery[P, M]):
         return dict(self._queryset.query.annotation_select)
 
     @cached_property
-    def _columns(self) -> dict[str, "Field[Any, Any]"]:
+    def _columns(self) -> dict[str, Field[Any, Any]]:
         fields = {
             f"{path}__{field.attname}".removeprefix("__"): field
             for path, part in self._parts.items()

@@ -3,15 +3,13 @@
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from django.db import DEFAULT_DB_ALIAS
 from django.db.models import DateTimeField, Model
 
-M = TypeVar("M", bound=Model)
 
-
-def build_instance(model: type[M], row: Mapping[str, Any], **related: Any) -> M:
+def build_instance[M: Model](model: type[M], row: Mapping[str, Any], **related: Any) -> M:
     """Build the instance that the ORM would have loaded.
 
     Args:

@@ -2,14 +2,12 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 from django.db import transaction
 
-T = TypeVar("T")
 
-
-def call_nested(action: Callable[[], T]) -> T:
+def call_nested[T](action: Callable[[], T]) -> T:
     """Call an action inside the current transaction, where its durable block becomes a savepoint.
 
     Django has no public way to nest a durable block. It is safe here because actions have no side

@@ -1,6 +1,6 @@
 """Reject a form that would overwrite a change that was made after it was opened."""
 
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from django import forms
 from django.db.models import Model, QuerySet
@@ -11,10 +11,8 @@ from common.text_lists import join_first
 OPENED_VALUES: Final = "opened_values"
 _DIGEST_LENGTH: Final = 8
 
-FormT = TypeVar("FormT", bound=forms.Form)
 
-
-def reject_if_outdated(form: FormT, **replaced: object) -> FormT:
+def reject_if_outdated[FormT: forms.Form](form: FormT, **replaced: object) -> FormT:
     """Add a hidden field with digests of the initial values, and return the form.
 
     A bound form needs the initial values that are stored now. Data without the field is not checked.
@@ -66,7 +64,9 @@ class _OpenedValuesField(forms.Field):
 
 
 def _digest(value: Any) -> str:
-    return salted_hmac(OPENED_VALUES, _describe(value)).hexdigest()[:_DIGEST_LENGTH]
+    return salted_hmac(OPENED_VALUES, _describe(value), algorithm="sha1").hexdigest()[
+        :_DIGEST_LENGTH
+    ]
 
 
 def _describe(value: Any) -> str:

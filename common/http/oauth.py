@@ -16,7 +16,7 @@ RENEWAL_MARGIN_SECONDS: Final = 60
 DEFAULT_LIFETIME_SECONDS: Final = 300
 _ERROR_CODE: Final = re.compile(r'"error"\s*:\s*"([a-z_]{1,40})"')
 
-_tokens: dict["OAuthClient", tuple[str, float]] = {}
+_tokens: dict[OAuthClient, tuple[str, float]] = {}
 """The token and its renewal time, by client. Kept out of the shared cache."""
 
 

@@ -78,7 +78,7 @@ def listen(on_message: Callable[[str], None], on_status: Callable[[bool], None])
     while True:
         is_subscribed = False
         try:
-            with _get_client().pubsub() as subscription:  # type: ignore[no-untyped-call]
+            with _get_client().pubsub() as subscription:
                 subscription.psubscribe(f"{PREFIX}*")
                 while True:
                     message = _receive(subscription)

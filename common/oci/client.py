@@ -125,7 +125,7 @@ class RepositoryClient:
                 response = self._session.get(
                     url, what=what, max_bytes=MAX_MANIFEST_BYTES, accept=INDEX_TYPE
                 )
-            except (ContentNotFound, RequestRejected):
+            except ContentNotFound, RequestRejected:
                 if page:
                     raise
                 yield from self._list_tagged_referrers(digest)
@@ -168,7 +168,7 @@ def _parse_manifest(content: bytes, what: str) -> Manifest:
             [_parse_descriptor(entry) for entry in document.get(name) or []]
             for name in ("layers", "manifests")
         )
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except AttributeError, KeyError, TypeError, ValueError:
         raise RegistryError(f"{what} is a malformed manifest. Push it again.") from None
     return Manifest(compute_digest(content), layers, manifests)
 

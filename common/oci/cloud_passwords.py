@@ -54,7 +54,7 @@ def _fetch_ecr_login(url: str, region: str, key: str) -> tuple[str, str]:
         raise (RegistryUnavailable if error.is_transient else RegistryError)(
             error.message
         ) from error
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         raise RegistryUnavailable("AWS returned no password.") from None
     return username, password
 

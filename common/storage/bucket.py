@@ -50,7 +50,7 @@ class Bucket:
             )
 
     @classmethod
-    def from_variables(cls, read: Callable[[str, str], str]) -> "Bucket | None":
+    def from_variables(cls, read: Callable[[str, str], str]) -> Bucket | None:
         """Build the bucket with ``read(name, default)``, or return None if S3 is off.
 
         Raises:

@@ -21,7 +21,7 @@ class ObjectPath:
     bucket: Bucket
     key: str
 
-    def __truediv__(self, name: str) -> "ObjectPath":
+    def __truediv__(self, name: str) -> ObjectPath:
         return ObjectPath(self.bucket, f"{self.key}/{name}")
 
     def __str__(self) -> str:

@@ -6,7 +6,6 @@ The attempt is recorded before the call. A worker that finds such a record looks
 import time
 from collections.abc import Callable
 from datetime import datetime
-from typing import TypeVar
 
 from django.utils import timezone
 
@@ -22,8 +21,6 @@ from common.triggers.base import (
     TriggerRejected,
     TriggerUnavailable,
 )
-
-ResultT = TypeVar("ResultT")
 
 
 class RunNotVisible(TriggerError):
@@ -97,7 +94,7 @@ def _find_earlier_run(
     return None
 
 
-def _call_tool(tool: Trigger, call: Callable[[], ResultT]) -> ResultT:
+def _call_tool[ResultT](tool: Trigger, call: Callable[[], ResultT]) -> ResultT:
     """Call the tool, converting errors from a malformed response to ``TriggerOutcomeUnknown``."""
     try:
         return call()

@@ -18,7 +18,7 @@ class ModeForm(forms.Form):
 
     mode = forms.CharField(label="Mode", widget=forms.RadioSelect)
 
-    def offer(self, modes: list[Mode]) -> "ModeForm":
+    def offer(self, modes: list[Mode]) -> ModeForm:
         choices = [(mode.value, f"{mode.label}: {_DESCRIPTIONS[mode]}") for mode in modes]
         self.fields["mode"].widget = forms.RadioSelect(choices=choices)
         return self

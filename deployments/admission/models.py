@@ -20,17 +20,17 @@ LEASE_DURATION: Final = timedelta(seconds=60)
 
 
 class EnforcementQuerySet(models.QuerySet["Enforcement"]):
-    def managed(self) -> "EnforcementQuerySet":
+    def managed(self) -> EnforcementQuerySet:
         """Return the rows that are turned on, or whose allowlist has yet to be turned off."""
         is_on = ~Q(mode=Mode.OFF) & Q(environment__retired_at=None)
         is_on_in_cluster = Q(allowlist__mode__in=[Mode.WARN, Mode.ENFORCE])
         return self.filter(is_on | is_on_in_cluster).exclude(cluster=None)
 
-    def outdated(self) -> "EnforcementQuerySet":
+    def outdated(self) -> EnforcementQuerySet:
         """Return the rows whose cluster has the policies of an earlier version."""
         return self.managed().filter(policy_version__lt=POLICY_VERSION)
 
-    def due(self) -> "EnforcementQuerySet":
+    def due(self) -> EnforcementQuerySet:
         """Return the rows whose check is scheduled, or predates a change that affects it."""
         now, checked_at = timezone.now(), OuterRef("checked_at")
         revision = F("environment__target__revision")
@@ -99,7 +99,7 @@ class Enforcement(models.Model):
         return f"admission enforcement of {self.environment}"
 
     @property
-    def lease(self) -> Lease["Enforcement"]:
+    def lease(self) -> Lease[Enforcement]:
         return Lease(self, LEASE_DURATION, holder_field=None)
 
     @property

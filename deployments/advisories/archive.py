@@ -57,7 +57,7 @@ def iter_members(file: IO[bytes]) -> Iterator[Member]:
             if allowance < 0 or size > MAX_MEMBER_BYTES or packed > MAX_MEMBER_BYTES:
                 raise FeedError("The archive's contents are too large.")
             yield Member(rest[:name].decode(errors="replace"), method, crc, size, packed, offset)
-    except (struct.error, ValueError, OverflowError):
+    except struct.error, ValueError, OverflowError:
         raise FeedError(_DAMAGED) from None
     raise FeedError(f"The archive has more than {MAX_MEMBERS:,} files.")
 
@@ -70,7 +70,7 @@ def read_member(file: IO[bytes], member: Member) -> bytes:
         content = os.pread(file.fileno(), member.packed_size, start)
         if member.method:
             content = zlib.decompressobj(-zlib.MAX_WBITS).decompress(content, member.size + 1)
-    except (struct.error, zlib.error, OverflowError):
+    except struct.error, zlib.error, OverflowError:
         raise FeedError(_DAMAGED) from None
     if (len(content), zlib.crc32(content)) != (member.size, member.crc):
         raise FeedError(_DAMAGED)

@@ -81,7 +81,7 @@ class FeedSettings(models.Model):
         return None
 
     @cached_property
-    def feeds(self) -> list["Feed"]:
+    def feeds(self) -> list[Feed]:
         """The feeds in use."""
         return (
             list(Feed.objects.filter(is_used=True).order_by(Lower("name"))) if self.enabled else []
@@ -103,7 +103,7 @@ class FeedSettings(models.Model):
         return not self.enabled or KEV not in current
 
     @classmethod
-    def load(cls) -> "FeedSettings":
+    def load(cls) -> FeedSettings:
         """Return the stored settings, or the defaults."""
         return cls.objects.first() or cls()
 
@@ -242,11 +242,11 @@ class TrackedVersion(PackageVersionRow):
 
 
 class MatchQuerySet(models.QuerySet["Match"]):
-    def current(self) -> "MatchQuerySet":
+    def current(self) -> MatchQuerySet:
         """Return the affected and the unknown matches."""
         return self.exclude(status=MatchStatus.CLOSED)
 
-    def visible_to(self, user: "User") -> "MatchQuerySet":
+    def visible_to(self, user: "User") -> MatchQuerySet:
         """Return the matches of the components that a current report in the user's projects lists."""
         rows = ReportComponent.objects.filter(
             **{name: models.OuterRef(name) for name in ("package", "version", "distribution")},

@@ -1,6 +1,6 @@
 """The SQL query and filters for the deployment list."""
 
-from typing import Final
+from typing import Any, Final
 
 from django.http import QueryDict
 from django_filters import rest_framework as filters
@@ -68,7 +68,8 @@ def build_deployment_query(params: QueryDict, caller: User) -> PageFetcher:
     Raises:
         ValidationError: A filter value is invalid.
     """
-    values = clean_filters(DeploymentFilter, params) | get_visibility_parameters(caller)
+    values: dict[str, Any] = clean_filters(DeploymentFilter, params)
+    values |= get_visibility_parameters(caller)
     if "change_request" in values:
         number = values["change_request"].upper().removeprefix("CR-")
         values["change_request"] = int(number[:19]) if number.isascii() and number.isdigit() else 0

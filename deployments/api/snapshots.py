@@ -196,7 +196,8 @@ def _build_item(fields: dict[str, Any]) -> ReportedItem:
     uri = re.sub(r"(?<=://)[^/]*@(?!sha256:)|\?.*", "", fields.get("uri", ""))
     files = list(map(_build_item, fields.get("files", ())))
     comparison = FolderComparison(**fields["comparison"]) if "comparison" in fields else None
-    return ReportedItem(**fields | {"uri": uri, "files": files, "comparison": comparison})
+    values: dict[str, Any] = fields | {"uri": uri, "files": files, "comparison": comparison}
+    return ReportedItem(**values)
 
 
 class SnapshotsView(BaseApiView):

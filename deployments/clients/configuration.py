@@ -60,7 +60,7 @@ class Configuration:
     packed: bytes
 
     @classmethod
-    def pack(cls, fields: Mapping[str, FieldValue]) -> "Configuration":
+    def pack(cls, fields: Mapping[str, FieldValue]) -> Configuration:
         """Compress the fields. The fingerprint covers only their paths and values."""
         rows = [(path, *field) for path, field in sorted(fields.items())]
         fingerprint = hashlib.sha256(orjson.dumps([row[:2] for row in rows])).hexdigest()[:32]

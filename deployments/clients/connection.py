@@ -31,7 +31,7 @@ class ClusterConnection:
     read_seconds: float = READ_TIMEOUT_SECONDS
 
     @classmethod
-    def from_credentials(cls, server: str, credentials: Path | None) -> "ClusterConnection":
+    def from_credentials(cls, server: str, credentials: Path | None) -> ClusterConnection:
         """Build a connection from a mounted kubeconfig, a bearer token file, or neither.
 
         A ``ca.crt`` next to a token file is used as the CA bundle. Raise ClusterRejected if the file

@@ -51,7 +51,7 @@ def read_server(path: Path) -> str:
         document = yaml.safe_load(path.read_text())
         context = _find_entry(document, "context", document.get("current-context"))
         return str(_find_entry(document, "cluster", context.get("cluster")).get("server", ""))
-    except (OSError, AttributeError, KeyError, TypeError, ValueError, yaml.YAMLError):
+    except OSError, AttributeError, KeyError, TypeError, ValueError, yaml.YAMLError:
         return ""
 
 

@@ -51,7 +51,7 @@ def connect(connection: ClusterConnection) -> ServingCluster:
 
 
 @cache
-def _connect(connection: ClusterConnection, changed_at: int) -> "KubernetesCluster":  # noqa: ARG001 -- a new kubeconfig is a new client
+def _connect(connection: ClusterConnection, changed_at: int) -> KubernetesCluster:  # noqa: ARG001 -- a new kubeconfig is a new client
     return KubernetesCluster(open_client(connection), read_seconds=connection.read_seconds)
 
 
@@ -178,7 +178,7 @@ class KubernetesCluster(KServeClient, WatchClient):
         """List a kind that the cluster may not serve, or the Role may not include."""
         try:
             return list(self._list(path))
-        except (WorkloadMissing, ClusterAccessDenied):
+        except WorkloadMissing, ClusterAccessDenied:
             return []
 
     def apply(  # noqa: PLR0913 -- the parts and options of one request

@@ -48,7 +48,7 @@ class Predictor:
         """The digest from Gatehouse's annotation, or an empty string."""
         return self.annotations.get(ANNOTATION_MODEL_DIGEST, "")
 
-    def is_same_model_as(self, other: "Predictor") -> bool:
+    def is_same_model_as(self, other: Predictor) -> bool:
         """Return whether both predictors have the same URI and digest."""
         return (self.storage_uri, self.digest) == (other.storage_uri, other.digest)
 

@@ -18,7 +18,6 @@ from deployments.clients.cluster import ClusterUnavailable, WorkloadKind
 from deployments.clients.watching import (
     CONFIG_MAP_KIND,
     POD_KIND,
-    ItemT,
     KubernetesObject,
     WatchEvent,
     WatchExpired,
@@ -31,7 +30,7 @@ WATCH_TIMEOUT_MARGIN_SECONDS: Final = 5.0
 class WatchClient(KubernetesApiClient):
     """Implements list and watch against an API server."""
 
-    def list_objects(
+    def list_objects[ItemT](
         self,
         kind: str,
         namespace: str,

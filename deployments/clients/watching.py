@@ -2,12 +2,11 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from deployments.clients.cluster import ClusterUnavailable
 
 KubernetesObject = dict[str, Any]
-ItemT = TypeVar("ItemT")
 
 POD_KIND: Final = "Pod"
 CONFIG_MAP_KIND: Final = "ConfigMap"
@@ -31,7 +30,7 @@ class WatchEvent:
 class WatchableCluster(Protocol):
     """A client that can list and watch objects. It raises only ``ClusterError``."""
 
-    def list_objects(
+    def list_objects[ItemT](
         self,
         kind: str,
         namespace: str,

@@ -44,7 +44,7 @@ class Destination:
     paths: frozenset[str] = field(default=frozenset(), kw_only=True)
     is_read_only: bool = field(default=False, kw_only=True)
 
-    def overlaps(self, other: "Destination") -> bool:
+    def overlaps(self, other: Destination) -> bool:
         """Return whether the two can be the same thing."""
         compared = {key for key, _ in self.labels} & {key for key, _ in other.labels}
         return (

@@ -129,7 +129,8 @@ class FlagField(TargetField):
         return serializers.BooleanField(required=False, help_text=self.for_clients)
 
     def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
-        return serializers.BooleanField(**self._response_options() | {"default": False})
+        options: dict[str, Any] = self._response_options() | {"default": False}
+        return serializers.BooleanField(**options)
 
     def display(self, target: Target) -> str:
         return "Yes" if self.of(target) else ""

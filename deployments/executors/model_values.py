@@ -127,7 +127,7 @@ class ModelValues:
         self,
         rendering: Rendering,
         requested: Values | None,
-        render: Callable[["ModelValues"], Sequence[Manifest]],
+        render: Callable[[ModelValues], Sequence[Manifest]],
     ) -> Rendering:
         """Add the bound values to a rendering. ``requested`` are the values that came with the request."""
 

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TypeVar
 
 from catalog.models import Environment, Tier
 from deployments.findings.configuration.changes import ConfigurationComparison
@@ -22,10 +21,9 @@ ContainerKey = tuple[str, str, str]
 """The workload kind, workload name and container."""
 
 
-ImageT = TypeVar("ImageT", ObservedImage, WorkloadSpecImage)
-
-
-def _use_index_digest(images: Sequence[ImageT], approved: DeployedArtifact | None) -> list[ImageT]:
+def _use_index_digest[ImageT: (ObservedImage, WorkloadSpecImage)](
+    images: Sequence[ImageT], approved: DeployedArtifact | None
+) -> list[ImageT]:
     """Replace the digest of each platform of the approved version with the version's own."""
     return [
         replace(image, digest=approved.digest)

@@ -212,7 +212,7 @@ def _update_unresolved(
 
 
 def _schedule_acceptance_expiry(
-    pending: ProblemGracePeriodTracker, rows: "QuerySet[Finding]", now: datetime
+    pending: ProblemGracePeriodTracker, rows: QuerySet[Finding], now: datetime
 ) -> None:
     ends = rows.filter(accepted_until__gt=now).order_by("accepted_until")
     first: datetime | None = ends.values_list("accepted_until", flat=True).first()

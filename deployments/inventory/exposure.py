@@ -24,7 +24,7 @@ class Problems(NamedTuple):
     critical_vulnerabilities: int
 
 
-def with_exposure(environments: "QuerySet[Environment]") -> "QuerySet[Environment]":
+def with_exposure(environments: QuerySet[Environment]) -> QuerySet[Environment]:
     """Add the annotation that ``get_critical_vulnerabilities`` reads."""
     critical = Case(When(_is_stale(Now()), then=None), default="summary__critical")
     return environments.annotate(critical=critical)
@@ -60,7 +60,7 @@ def find_problems(project_ids: Collection[int]) -> Problems:
 
 
 @compiled_values
-def _load_critical(project_ids: list[int]) -> "QuerySet[Environment, Any]":
+def _load_critical(project_ids: list[int]) -> QuerySet[Environment, Any]:
     environments = Environment.objects.in_use().filter(project__in=project_ids).order_by()
     return environments.values_list(Func("summary__critical", function="unnest")).distinct()
 

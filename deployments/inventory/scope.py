@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from django.db.models import (
     BooleanField,
@@ -37,8 +37,6 @@ from deployments.models.inventory import InventoryRow, Observation
 from deployments.observation.display import NO_WATCHER_MESSAGE
 from deployments.observation.polling import MAX_READING_AGE, STALE_READING_MESSAGE, get_polled_kinds
 
-Row = TypeVar("Row", bound=InventoryRow)
-
 _PRODUCTION_FIRST: Final = (
     Func(
         Value(f"{{{','.join(Tier.values)}}}"),
@@ -65,7 +63,7 @@ class InventoryScope:
     user: User
     condition: Q
 
-    def filter(self, model: type[Row]) -> QuerySet[Row]:
+    def filter[Row: InventoryRow](self, model: type[Row]) -> QuerySet[Row]:
         return model._default_manager.filter(self.condition)
 
     @cached_property

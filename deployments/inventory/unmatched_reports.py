@@ -5,7 +5,7 @@ A pipeline requests a deployment right after uploading its SBOM, and must not ou
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from django.utils import timezone
 
@@ -46,7 +46,7 @@ def preview_matches(items: Sequence[RunningArtifact]) -> Mapping[int, Sequence[F
     if not components:
         return {}
     groups, now = load_groups({key for key, _, _ in components}), timezone.now()
-    matches = [
+    matches: list[dict[str, Any]] = [
         fields
         | dict(zip(("report_id", "package_id", "package", "version"), installed, strict=True))
         | {"ecosystem": source.ecosystem, "source_package": source.name, "matched_at": now}

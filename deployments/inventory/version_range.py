@@ -49,7 +49,7 @@ class VersionRange:
     alternatives: tuple[tuple[Constraint, ...], ...]
 
     @classmethod
-    def parse(cls, text: str) -> "VersionRange":
+    def parse(cls, text: str) -> VersionRange:
         """Parse a range.
 
         Raises:

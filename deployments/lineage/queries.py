@@ -147,7 +147,7 @@ def _model_first(version: ArtifactVersion) -> tuple[bool, str]:
 
 
 def _select_releases(
-    queryset: "QuerySet[Release]", serving: Iterable[int], limits: GraphLimits, remarks: list[str]
+    queryset: QuerySet[Release], serving: Iterable[int], limits: GraphLimits, remarks: list[str]
 ) -> list[Release]:
     """Return the releases to show, preferring deployed ones and then the newest."""
     serves = Case(
@@ -189,7 +189,7 @@ def _build_release_infos(
 
 
 def _build_deployment_infos(
-    deployments: "QuerySet[Deployment]",
+    deployments: QuerySet[Deployment],
     releases: Sequence[Release],
     serving: set[int],
     limits: GraphLimits,

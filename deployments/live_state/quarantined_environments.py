@@ -42,7 +42,7 @@ def get_quarantines_by_environment(
         .annotate(projects=ArraySubquery(projects.values("pk")))
         .order_by("pk")
     )
-    scopes = {row.pk: row.projects for row in quarantines}  # type: ignore[attr-defined]  # annotated
+    scopes = {row.pk: row.projects for row in quarantines}
     return {
         environment.pk: [
             QuarantineMatch(
@@ -56,7 +56,7 @@ def get_quarantines_by_environment(
 
 
 def find_quarantined_environments(
-    projects: "Callable[[], QuerySet[Project] | Sequence[Project]]",
+    projects: Callable[[], QuerySet[Project] | Sequence[Project]],
 ) -> list[QuarantinedEnvironment]:
     """Return the projects' environments that run quarantined content.
 
@@ -85,7 +85,7 @@ def find_quarantined_environments(
 
 
 @compiled_values
-def _load_quarantined_digests() -> "QuerySet[Bar, tuple[str]]":
+def _load_quarantined_digests() -> QuerySet[Bar, tuple[str]]:
     return Bar.objects.active().order_by().values_list("digest")
 
 

@@ -33,37 +33,37 @@ UNFINISHED = (DeploymentState.RUNNING, DeploymentState.WAITING)
 
 
 class DeploymentQuerySet(models.QuerySet["Deployment"]):
-    def visible_to(self, user: "User") -> "DeploymentQuerySet":
+    def visible_to(self, user: "User") -> DeploymentQuerySet:
         """Return the deployments in projects that the user can view."""
         return self.filter(environment__project__in=Project.objects.visible_to(user))
 
-    def unfinished(self) -> "DeploymentQuerySet":
+    def unfinished(self) -> DeploymentQuerySet:
         """Return running and waiting deployments."""
         return self.filter(state__in=UNFINISHED)
 
-    def abandoned(self) -> "DeploymentQuerySet":
+    def abandoned(self) -> DeploymentQuerySet:
         """Return running deployments whose lease has expired and whose next attempt is due."""
         now = timezone.now()
         return self.filter(state=DeploymentState.RUNNING, lease_until__lte=now).filter(
             models.Q(try_again_at=None) | models.Q(try_again_at__lte=now)
         )
 
-    def suspended(self) -> "DeploymentQuerySet":
+    def suspended(self) -> DeploymentQuerySet:
         """Return deployments that wait for their timer, except for a retry of an unavailable target."""
         return self.filter(
             state=DeploymentState.RUNNING, lease_holder="", tries=0, try_again_at__gt=timezone.now()
         )
 
-    def with_skewed_lease(self) -> "DeploymentQuerySet":
+    def with_skewed_lease(self) -> DeploymentQuerySet:
         """Return deployments whose lease is longer than the maximum, because the clock was set back."""
         longest = timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
         return self.filter(state=DeploymentState.RUNNING, lease_until__gt=longest)
 
-    def overdue(self) -> "DeploymentQuerySet":
+    def overdue(self) -> DeploymentQuerySet:
         """Return waiting deployments whose deadline has passed."""
         return self.filter(state=DeploymentState.WAITING, give_up_at__lte=timezone.now())
 
-    def lock_with_request(self, pk: int) -> "Deployment":
+    def lock_with_request(self, pk: int) -> Deployment:
         """Lock the change request and then the deployment. All callers must use this order."""
         if not (numbers := _load_request_number(pk)):
             raise Deployment.DoesNotExist(f"Deployment {pk} does not exist.")

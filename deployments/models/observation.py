@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 
 
 class SnapshotQuerySet(models.QuerySet["Snapshot"]):
-    def visible_to(self, user: "User") -> "SnapshotQuerySet":
+    def visible_to(self, user: "User") -> SnapshotQuerySet:
         """Return the snapshots in projects that the user can view."""
         return self.filter(environment__project__in=Project.objects.visible_to(user))
 
-    def at(self, timestamp: "datetime") -> "SnapshotQuerySet":
+    def at(self, timestamp: "datetime") -> SnapshotQuerySet:
         """Return the snapshots up to a time, newest first."""
         return self.filter(seen_at__lte=timestamp).order_by("-seen_at", "-id")
 

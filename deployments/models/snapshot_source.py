@@ -23,7 +23,7 @@ SOURCE_NAME_VALIDATOR: Final = RegexValidator(
 
 
 class SnapshotSourceQuerySet(models.QuerySet["SnapshotSource"]):
-    def active(self) -> "SnapshotSourceQuerySet":
+    def active(self) -> SnapshotSourceQuerySet:
         return self.filter(retired_at=None)
 
 

@@ -54,7 +54,7 @@ class Cluster(models.Model):
     def __str__(self) -> str:
         return self.name
 
-    def get_targets(self) -> "models.QuerySet[Target]":
+    def get_targets(self) -> models.QuerySet[Target]:
         """Return the targets that have their workloads or their reconciler here."""
         return Target.objects.filter(models.Q(cluster=self) | models.Q(reconciler_cluster=self))
 
@@ -127,7 +127,7 @@ class Target(models.Model):
     def get_model_bindings(self) -> list[ModelBinding]:
         return [ModelBinding(**fields) for fields in self.model_bindings]
 
-    def get_all_bindings(self) -> "list[WorkloadBinding | ModelBinding]":
+    def get_all_bindings(self) -> list[WorkloadBinding | ModelBinding]:
         return [*self.bindings.all(), *self.get_model_bindings()]
 
     def get_bound_workloads(self) -> set[tuple[str, str]]:

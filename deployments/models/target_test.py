@@ -23,7 +23,7 @@ class ConnectionTestResult(models.TextChoices):
 
 
 class TargetTestQuerySet(models.QuerySet["TargetTest"]):
-    def stale(self) -> "TargetTestQuerySet":
+    def stale(self) -> TargetTestQuerySet:
         """Return the tests that are still pending after the timeout."""
         cutoff = timezone.now() - PENDING_TIMEOUT
         return self.filter(result=ConnectionTestResult.WAITING, asked_at__lte=cutoff)

@@ -82,7 +82,7 @@ def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
     states = {
         snapshot.environment_id: live_state_from_snapshot(
             snapshot,
-            snapshot.deployed_at,  # type: ignore[attr-defined]  # added by annotate()
+            snapshot.deployed_at,
             is_watched=is_watched,
         )
         for snapshot in snapshots

@@ -146,7 +146,7 @@ class ObservedWorkload:
     template_from: str = ""
     """For a Rollout with ``workloadRef``, the name of the Deployment that holds its template."""
 
-    def with_template_of(self, source: "ObservedWorkload") -> "ObservedWorkload":
+    def with_template_of(self, source: ObservedWorkload) -> ObservedWorkload:
         """Return a copy with the images and configuration of another workload."""
         specified = tuple(
             replace(image, workload_kind=self.kind, workload=self.name)

@@ -181,7 +181,7 @@ def check_chart(archive: bytes) -> None:
     """
     try:
         _check_archive(archive, MAX_CHART_BYTES, _MAX_SUBCHART_DEPTH)
-    except (OSError, EOFError, ValueError, RecursionError, tarfile.TarError, zlib.error):
+    except OSError, EOFError, ValueError, RecursionError, tarfile.TarError, zlib.error:
         raise RenderError(
             "The chart is not a valid archive. Create it with helm package."
         ) from None
@@ -228,5 +228,5 @@ def _check_schema(name: str, content: bytes) -> None:
 
     try:
         json.loads(content.strip() or b"{}", object_pairs_hook=check)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise RenderError(f"{name!r} is not valid JSON.") from None

@@ -70,7 +70,7 @@ def run_deployment(number: int, *, worker: str) -> datetime | None:
             return _run_attempt(work)
     except LeaseLost as lost:
         log.info("lease_lost", change_request=number, reason=str(lost))
-    except (DatabaseError, InterfaceError):
+    except DatabaseError, InterfaceError:
         raise  # the lease expires and the sweep picks up the deployment
     except SoftTimeLimitExceeded:
         release_lease(work)  # not a target error: another task continues

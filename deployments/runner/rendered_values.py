@@ -27,7 +27,7 @@ class ValueChanges:
     invisible: list[KeyPath] = field(default_factory=list)
 
     @classmethod
-    def compare(cls, rendering: Rendering, previous: Values, values: Values) -> "ValueChanges":
+    def compare(cls, rendering: Rendering, previous: Values, values: Values) -> ValueChanges:
         old, new = (flatten_values(rendering.pin(side)) for side in (previous, values))
         changed = [key for key in new if key not in old or old[key] != new[key]]
         return cls(changed, [key for key in old if key not in new])

@@ -31,7 +31,7 @@ class ReportedItem(NamedTuple):
     digest: str = ""
     artifact: str = ""
     uri: str = ""
-    files: "Sequence[ReportedItem]" = ()
+    files: Sequence[ReportedItem] = ()
     """The files of a folder."""
     other_digests: Sequence[str] = ()
     """Those of other manifests or indexes of the same image."""

@@ -82,7 +82,7 @@ class LiveStatus:
     pinned_by: int | None
 
 
-def with_live_status(environments: "QuerySet[Environment]") -> "QuerySet[Environment]":
+def with_live_status(environments: QuerySet[Environment]) -> QuerySet[Environment]:
     """Add the target and the annotation that ``get_live_status`` reads."""
     return environments.select_related("target").annotate(live_status=_LIVE_STATUS)
 

@@ -23,7 +23,7 @@ MAX_BAKE_SECONDS: Final = 7 * 24 * 3600
 
 
 class ReleaseTrainQuerySet(models.QuerySet["ReleaseTrain"]):
-    def visible_to(self, user: "User") -> "ReleaseTrainQuerySet":
+    def visible_to(self, user: "User") -> ReleaseTrainQuerySet:
         """Return the trains in which the user can view at least one member."""
         members = TrainMember.objects.visible_to(user).filter(train=models.OuterRef("pk"))
         return self.filter(models.Exists(members))
@@ -111,11 +111,11 @@ class TrainStage(models.Model):
 
 
 class TrainMemberQuerySet(models.QuerySet["TrainMember"]):
-    def visible_to(self, user: "User") -> "TrainMemberQuerySet":
+    def visible_to(self, user: "User") -> TrainMemberQuerySet:
         """Return the members in projects that the user can view."""
         return self.filter(change_request__project__in=Project.objects.visible_to(user))
 
-    def with_requests(self) -> "TrainMemberQuerySet":
+    def with_requests(self) -> TrainMemberQuerySet:
         """Load the stage and the change request with its project, environment and release."""
         return self.select_related(
             "stage",
@@ -159,7 +159,7 @@ class TrainMember(models.Model):
 
 
 class TrainTemplateQuerySet(models.QuerySet["TrainTemplate"]):
-    def visible_to(self, user: "User") -> "TrainTemplateQuerySet":
+    def visible_to(self, user: "User") -> TrainTemplateQuerySet:
         """Return the templates of which the user can view every project."""
         visible = Project.objects.visible_to(user).order_by().values("pk")
         return self.filter(project_ids__contained_by=ArraySubquery(visible))

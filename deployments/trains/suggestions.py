@@ -95,7 +95,7 @@ def _load_requests(projects: list[int]) -> list[Any]:
     columns = (*_Request._fields[:-2], "environment__name", "environment__position")
     promotions = requests.open().filter(kind=ChangeKind.PROMOTION).order_by().values_list(*columns)
     running = requests.filter(pk__in=select_latest_requests(projects)).order_by()
-    return list(promotions.union(running.values_list(*columns), all=True))
+    return list(promotions.union(running.values_list(*columns), all=True).order_by())
 
 
 def _load_releases(projects: list[int], ids: list[int]) -> list[Release]:

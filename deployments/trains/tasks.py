@@ -21,7 +21,7 @@ def sweep() -> None:
         for train_id in trains.values_list("pk", flat=True):
             try:
                 advance_train(train_id)
-            except (InterfaceError, OperationalError, SoftTimeLimitExceeded):
+            except InterfaceError, OperationalError, SoftTimeLimitExceeded:
                 raise  # the other trains would fail the same way
             except Exception:  # one failing train must not stop the others
                 log.exception("train_not_advanced", train=train_id)

@@ -220,7 +220,7 @@ class EnvironmentPage(BaseTargetPage):
             "health": health,
         }
 
-    def get_environment_queryset(self) -> "QuerySet[Environment]":
+    def get_environment_queryset(self) -> QuerySet[Environment]:
         """Return the visible environments with their targets and active policies."""
         environments = with_disputed_environments(super().get_environment_queryset())
         return (
@@ -287,7 +287,7 @@ class EnvironmentPage(BaseTargetPage):
     def _policy(self) -> PolicyActivation | None:
         return getattr(self.environment, "activation", None)
 
-    def _get_recent_deployments(self) -> "QuerySet[Deployment]":
+    def _get_recent_deployments(self) -> QuerySet[Deployment]:
         attempts = self.environment.deployments.select_related("change_request__release")
         return attempts.order_by("-id")[:MAX_DEPLOYMENTS_SHOWN]
 

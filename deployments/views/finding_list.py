@@ -47,7 +47,7 @@ class FindingsPage(Page):
     def sorting(self) -> Sorting:
         return Sorting(self.request, _build_columns(), default="-found")
 
-    def get_findings(self) -> "QuerySet[Finding]":
+    def get_findings(self) -> QuerySet[Finding]:
         """Return the visible findings that match the filters; the unresolved ones by default."""
         related = ("project", "environment", "model", "owner")
         visible = Finding.objects.visible_to(self.caller).select_related(*related)

@@ -40,7 +40,7 @@ class PlanPreview:
     approvers: str
     requested: ChangeRequest | None
 
-    def without(self, shown: "PlanPreview") -> "PlanPreview":
+    def without(self, shown: PlanPreview) -> PlanPreview:
         """Leave out what the dialog already says about its own environment."""
         messages = {risk.message for risk in shown.risks}
         return replace(

@@ -26,7 +26,7 @@ def get_target_settings_url(environment: Environment) -> str:
 class BaseTargetPage(BaseEnvironmentPage):
     """Base class for pages that show an environment's target."""
 
-    def get_environment_queryset(self) -> "QuerySet[Environment]":
+    def get_environment_queryset(self) -> QuerySet[Environment]:
         """Return the visible environments with their targets."""
         environments = super().get_environment_queryset()
         return environments.select_related("target__cluster", "target__last_test").defer(

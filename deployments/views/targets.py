@@ -106,7 +106,7 @@ class AddWorkloadBindingPage(FormPage, BaseEnvironmentPage):
         }
         return WorkloadBindingForm(data, artifacts=self._artifacts(), initial=initial)
 
-    def _artifacts(self) -> "QuerySet[Artifact]":
+    def _artifacts(self) -> QuerySet[Artifact]:
         kinds = (ArtifactKind.IMAGE, ArtifactKind.MODEL, ArtifactKind.PROMPT)
         return self.project.artifacts.filter(kind__in=kinds).order_by("name")
 

@@ -62,7 +62,7 @@ class ControlPlane:
         return self.home / "kubeconfig"
 
     @contextmanager
-    def running(self) -> Iterator["ControlPlane"]:
+    def running(self) -> Iterator[ControlPlane]:
         """Start all processes and stop them on exit. Raise StartupError on failure."""
         with ExitStack() as stack:
             stack.callback(self._stop)
@@ -184,7 +184,7 @@ class ControlPlane:
         try:
             with self.client(timeout=5) as client:
                 return client.get("/readyz").is_success
-        except (OSError, httpx.HTTPError):  # no certificate yet, or not listening yet
+        except OSError, httpx.HTTPError:  # no certificate yet, or not listening yet
             return False
 
     def _last_log_line(self, name: str) -> str:

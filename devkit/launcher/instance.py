@@ -29,7 +29,7 @@ def _read_lock_file(lock: Path) -> tuple[int, int]:
     try:
         content = json.loads(lock.read_text())
         return int(content["pid"]), int(content["port"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return 0, 0
 
 

@@ -76,7 +76,7 @@ class MlflowServer:
         try:
             with opener.open(f"{self.url}/health", timeout=5) as response:
                 return bool(response.status == HTTPStatus.OK)
-        except (urllib.error.URLError, OSError):
+        except urllib.error.URLError, OSError:
             return False
 
     def build_client_environment(self, parent: Mapping[str, str]) -> dict[str, str]:

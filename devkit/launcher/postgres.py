@@ -115,7 +115,7 @@ class PostgresServer:
             pid = int((self.data / "postmaster.pid").read_text().split("\n", 1)[0])
             process = psutil.Process(pid)
             uses_data_directory = str(self.data) in process.cmdline()
-        except (OSError, ValueError, psutil.Error):
+        except OSError, ValueError, psutil.Error:
             return None
         return pid if uses_data_directory and process.status() != psutil.STATUS_ZOMBIE else None
 

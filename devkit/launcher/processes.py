@@ -19,7 +19,7 @@ _STOP_TIMEOUT_SECONDS = 15.0
 def _is_marked(process: psutil.Process, home: str) -> bool:
     try:
         return process.environ().get(SUPERVISED_VARIABLE) == home and process.pid != os.getpid()
-    except (psutil.Error, OSError):
+    except psutil.Error, OSError:
         return False
 
 

@@ -158,7 +158,7 @@ class Supervisor:
         """Return PIDs by program name, with 0 for failed programs. Empty if supervisord has exited."""
         try:
             programs = self._rpc().getAllProcessInfo()
-        except (OSError, HTTPException):  # supervisord exited before or during the response
+        except OSError, HTTPException:  # supervisord exited before or during the response
             return {}
         return {
             info["name"]: info["pid"]

@@ -37,7 +37,7 @@ def apply(
     body = without_nulls(body)
     applied = frozenset(flatten(body, custom=custom))
     if live is None:
-        created = clone(body)
+        created: dict[str, Any] = clone(body)
         managers = ManagedFields()
         managers.set(manager, applied)
         managers.write(created, api_version)

@@ -38,7 +38,7 @@ class ManagedFields:
     times: dict[FieldManager, str] = field(default_factory=dict)
 
     @classmethod
-    def from_object(cls, body: KubernetesObject) -> "ManagedFields":
+    def from_object(cls, body: KubernetesObject) -> ManagedFields:
         managers = cls()
         for entry in body["metadata"].get("managedFields") or []:
             if not entry:

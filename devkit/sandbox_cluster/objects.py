@@ -1,11 +1,9 @@
 """Helpers for API objects, which are plain JSON values."""
 
-from typing import Any, TypeVar
-
-Value = TypeVar("Value")
+from typing import Any
 
 
-def clone(value: Value) -> Value:
+def clone[Value](value: Value) -> Value:
     """Deep-copy a JSON value. This is several times faster than ``copy.deepcopy``."""
     copied: Any = value
     if isinstance(value, dict):

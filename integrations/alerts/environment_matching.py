@@ -42,7 +42,7 @@ def match_environment(source: SignalSource, labels: Mapping[str, str]) -> Enviro
     return _get_single(environments.filter(target__in=targets))
 
 
-def _get_single(environments: "QuerySet[Environment]") -> Environment | None:
+def _get_single(environments: QuerySet[Environment]) -> Environment | None:
     """Return the only environment, or None if there are none or several."""
     matches = list(environments[:2])
     return matches[0] if len(matches) == 1 else None

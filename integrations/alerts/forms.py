@@ -28,7 +28,7 @@ class AlertSourceForm(forms.Form):
     )
 
     def __init__(
-        self, source: AlertSourceType, projects: "QuerySet[Project]", data: Any = None
+        self, source: AlertSourceType, projects: QuerySet[Project], data: Any = None
     ) -> None:
         super().__init__(data)
         self.fields["project"].queryset = projects  # type: ignore[attr-defined]  # a ModelChoiceField

@@ -35,11 +35,11 @@ REQUESTING_REACTIONS: Final = {Reaction.ROLLBACK, Reaction.RETRAINING}
 class AlertSourceQuerySet(models.QuerySet["SignalSource"]):
     """Queries for alert sources."""
 
-    def active(self) -> "AlertSourceQuerySet":
+    def active(self) -> AlertSourceQuerySet:
         """Return the sources that are not disabled."""
         return self.filter(ended_at=None)
 
-    def visible_to(self, user: User) -> "AlertSourceQuerySet":
+    def visible_to(self, user: User) -> AlertSourceQuerySet:
         """Return the sources of projects that the user can view. Administrators see all.
 
         Built-in sources cannot be managed, so they are left out.
@@ -108,11 +108,11 @@ class AlertState(models.TextChoices):
 class AlertQuerySet(models.QuerySet["Signal"]):
     """Queries for alerts."""
 
-    def open(self) -> "AlertQuerySet":
+    def open(self) -> AlertQuerySet:
         """Return the alerts that are still firing."""
         return self.filter(state=AlertState.OPEN)
 
-    def visible_to(self, user: User) -> "AlertQuerySet":
+    def visible_to(self, user: User) -> AlertQuerySet:
         """Return the alerts of the projects and sources that the user can view."""
         sources = SignalSource.objects.visible_to(user)
         return self.filter(

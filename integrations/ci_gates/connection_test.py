@@ -57,7 +57,7 @@ def _check_system(connection: GateConnection) -> Iterator[ConnectionCheck]:
         yield from system.test_connection(connection)
     except IntegrationError as error:
         yield ConnectionCheck("failed", error.message)
-    except (AttributeError, LookupError, TypeError):
+    except AttributeError, LookupError, TypeError:
         yield ConnectionCheck(
             "failed",
             f"The response has an unexpected format. Check that the URL is that of {system.title}.",

@@ -26,11 +26,11 @@ def get_worst_result(results: Iterable[str]) -> str:
 class GateConnectionQuerySet(models.QuerySet["GateConnection"]):
     """Queries for CI connections."""
 
-    def visible_to(self, user: User) -> "GateConnectionQuerySet":
+    def visible_to(self, user: User) -> GateConnectionQuerySet:
         """Return the connections of projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def find_for_run(self, project: Project, system: str, run: str) -> "GateConnection | None":
+    def find_for_run(self, project: Project, system: str, run: str) -> GateConnection | None:
         """Return the connection for a run's API calls: the one it has used, else one with a URL."""
         rows = _load_connections(project.pk, system)
         used = [row for row in rows if len(rows) > 1 and row.requests.filter(run=run).exists()]

@@ -139,7 +139,7 @@ def _send_decision(
     text = format_gate_message(match)
     try:
         system.send_decision(connection, request, approved=match.approved is True, text=text)
-    except (TransientError, EndpointGone):
+    except TransientError, EndpointGone:
         raise
     except IntegrationError as error:
         with transaction.atomic(durable=True):
@@ -170,7 +170,7 @@ def _send_progress(
     if request.notes < system.max_progress_updates:
         try:
             system.send_progress(connection, request, text)
-        except (TransientError, EndpointGone):
+        except TransientError, EndpointGone:
             raise
         except IntegrationError as error:
             log.warning("gate_note_refused", request=request.pk, why=error.message)

@@ -127,7 +127,7 @@ def parse_jwks(document: Mapping[str, Any]) -> IssuerKeys:
             continue
         try:
             keys[str(entry.get("kid", ""))] = jwt.PyJWK(entry)
-        except (jwt.PyJWTError, ValueError, TypeError):
+        except jwt.PyJWTError, ValueError, TypeError:
             continue
     return keys
 

@@ -14,7 +14,7 @@ from catalog.models.service_account import DEPLOYMENT_JOB_SCOPES
 class TrustQuerySet(models.QuerySet["Trust"]):
     """Queries for OIDC trusts."""
 
-    def active(self) -> "TrustQuerySet":
+    def active(self) -> TrustQuerySet:
         """Return the unrevoked trusts of active service accounts."""
         return self.filter(ended_at=None, account__user__is_active=True)
 

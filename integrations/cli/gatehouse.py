@@ -936,7 +936,7 @@ def seconds_until(end: str, date: str | None) -> float:
     from email.utils import parsedate_to_datetime
 
     now = parsedate_to_datetime(date).timestamp() if date else time.time()
-    expires_at = datetime.fromisoformat(end.replace("Z", "+00:00"))  # noqa: FURB162 -- Python 3.9
+    expires_at = datetime.fromisoformat(end.replace("Z", "+00:00"))
     return expires_at.timestamp() - now
 
 

@@ -19,15 +19,15 @@ MAX_NAME_LENGTH: Final = 255
 class DirectoryUserQuerySet(models.QuerySet["DirectoryUser"]):
     """Queries for provisioned users."""
 
-    def managed(self) -> "DirectoryUserQuerySet":
+    def managed(self) -> DirectoryUserQuerySet:
         """Leave out accounts that became break-glass accounts, which no provider may change."""
         return self.exclude(user__in=get_break_glass_users())
 
-    def held(self) -> "DirectoryUserQuerySet":
+    def held(self) -> DirectoryUserQuerySet:
         """Return the users whose reactivation waits for an administrator."""
         return self.filter(held_at__isnull=False, is_active=True, user__is_active=False)
 
-    def visible_to_provider(self, provider: IdentityProvider) -> "DirectoryUserQuerySet":
+    def visible_to_provider(self, provider: IdentityProvider) -> DirectoryUserQuerySet:
         """Return the users that the provider can read and change through SCIM."""
         return self.managed().filter(provider=provider, deleted_at=None)
 
@@ -145,7 +145,7 @@ class GroupMapping(models.Model):
 class ScimTokenQuerySet(models.QuerySet["ScimToken"]):
     """Queries for SCIM tokens."""
 
-    def usable(self) -> "ScimTokenQuerySet":
+    def usable(self) -> ScimTokenQuerySet:
         """Return the tokens that are neither revoked nor expired."""
         return self.filter(revoked_at=None, expires_at__gt=timezone.now())
 

@@ -90,7 +90,7 @@ def compare_commits(
     if added.commits:
         try:
             merged = _find_pull_requests(provider, client, added.commits)
-        except (ResourceNotFound, AccessDenied):
+        except ResourceNotFound, AccessDenied:
             merged = []
             result.missing = (
                 f"{result.missing} Cannot read {provider.pull_request_term}s from {provider.title}."

@@ -53,6 +53,6 @@ class ReleaseBranchesForm(forms.Form):
     release_branches = ListField(label="Release branches")
 
     @classmethod
-    def for_repository(cls, repository: Repository, data: Any = None) -> "ReleaseBranchesForm":
+    def for_repository(cls, repository: Repository, data: Any = None) -> ReleaseBranchesForm:
         initial = {"release_branches": list(repository.branches)}
         return reject_if_outdated(cls(data, initial=initial, auto_id=False))

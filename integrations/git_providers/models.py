@@ -33,18 +33,18 @@ _DETAILS: Final = ("merged_by", "pushed_by", "has_known_pushers", "branches")
 class RepositoryQuerySet(models.QuerySet["Repository"]):
     """Queries for repositories."""
 
-    def active(self) -> "RepositoryQuerySet":
+    def active(self) -> RepositoryQuerySet:
         """Return the repositories that have not been removed."""
         return self.filter(ended_at=None)
 
-    def with_confirmation(self) -> "RepositoryQuerySet":
+    def with_confirmation(self) -> RepositoryQuerySet:
         """Load what ``is_confirmed`` reads."""
         protected = Environment.objects.protected().filter(project=models.OuterRef("project"))
         return self.select_related("confirmation", "created_by").annotate(
-            is_protected=models.Exists(protected)  # type: ignore[no-redef]  # fills the cached property
+            is_protected=models.Exists(protected)
         )
 
-    def visible_to(self, user: User) -> "RepositoryQuerySet":
+    def visible_to(self, user: User) -> RepositoryQuerySet:
         """Return the repositories of projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 

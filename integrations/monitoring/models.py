@@ -38,7 +38,7 @@ PROBLEMS: Final = frozenset({RuleStatus.BREACHED, RuleStatus.NO_VALUE, RuleStatu
 
 
 class RuleQuerySet(models.QuerySet["MonitoringRule"]):
-    def active(self) -> "RuleQuerySet":
+    def active(self) -> RuleQuerySet:
         """Return the rules that have not been removed."""
         return self.filter(removed_at=None)
 

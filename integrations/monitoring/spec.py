@@ -33,9 +33,10 @@ class RuleSpec:
     open_change_request: bool = False
 
     @classmethod
-    def from_rule(cls, rule: MonitoringRule) -> "RuleSpec":
+    def from_rule(cls, rule: MonitoringRule) -> RuleSpec:
         values = {field.name: getattr(rule, field.name) for field in fields(cls)}
-        return cls(**values | {"artifact": rule.artifact.name})
+        values["artifact"] = rule.artifact.name
+        return cls(**values)
 
     @property
     def settings(self) -> dict[str, Any]:
@@ -46,11 +47,11 @@ class RuleSpec:
             if value is not None and value is not False and value != ""
         }
 
-    def has_other_input(self, other: "RuleSpec") -> bool:
+    def has_other_input(self, other: RuleSpec) -> bool:
         """Return whether the two rules read different values."""
         return any(getattr(self, name) != getattr(other, name) for name in _INPUTS)
 
-    def is_weaker_than(self, before: "RuleSpec") -> bool:
+    def is_weaker_than(self, before: RuleSpec) -> bool:
         """Return whether this rule could miss, or do less about, a problem that ``before`` reports."""
         rank = Severity.values.index  # the most severe is first
         return (

@@ -30,11 +30,11 @@ class Frequency(models.TextChoices):
 class SubscriptionQuerySet(models.QuerySet["Subscription"]):
     """Queries for subscriptions."""
 
-    def active(self) -> "SubscriptionQuerySet":
+    def active(self) -> SubscriptionQuerySet:
         """Return the subscriptions that have not ended."""
         return self.filter(ended_at=None)
 
-    def visible_to(self, user: User) -> "SubscriptionQuerySet":
+    def visible_to(self, user: User) -> SubscriptionQuerySet:
         """Return the user's own in projects they can see, and all of the projects they manage."""
         if is_administrator(user):
             return self.filter(Q(only_mine=False) | Q(owner=user))
@@ -47,7 +47,7 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
             | Q(only_mine=False, project__in=managed.values("content_object_id"))
         )
 
-    def due(self, now: datetime) -> "SubscriptionQuerySet":
+    def due(self, now: datetime) -> SubscriptionQuerySet:
         """Return unleased subscriptions that have messages due and are not backing off."""
         waiting = Delivery.objects.filter(
             subscription=OuterRef("pk"), state=DeliveryState.WAITING, due_at__lte=now

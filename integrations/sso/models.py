@@ -127,7 +127,7 @@ class IdentityProvider(models.Model):
 class ExternalIdentityQuerySet(models.QuerySet["ExternalIdentity"]):
     """Queries for linked identities."""
 
-    def usable(self) -> "ExternalIdentityQuerySet":
+    def usable(self) -> ExternalIdentityQuerySet:
         """Return the links that can be used to sign in."""
         return self.filter(provider__enabled=True, issuer=models.F("provider__issuer"))
 

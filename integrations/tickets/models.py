@@ -25,7 +25,7 @@ class DecidingSystem(LeasedConnection):
     def __str__(self) -> str:
         return f"ticket gate of {self.subscription}"
 
-    def undecided(self) -> "models.QuerySet[Ticket]":
+    def undecided(self) -> models.QuerySet[Ticket]:
         """Return the tickets of change requests that have not started."""
         pending = self.tickets.filter(
             change_request__state__in=[ChangeRequestState.AWAITING_APPROVAL, *APPROVED_STATES]

@@ -288,7 +288,7 @@ class RefreshMetricsView(ModelVersionView):
         return Response(ModelVersionSerializer(version).data, status=202)
 
 
-def _annotate_models(rows: "QuerySet[RegisteredModel]") -> "QuerySet[RegisteredModel]":
+def _annotate_models(rows: QuerySet[RegisteredModel]) -> QuerySet[RegisteredModel]:
     related = rows.select_related("registry__project", "artifact")
     return related.annotate(
         newest_version=Max("versions__number"), open_findings=count_open_findings()

@@ -202,7 +202,7 @@ class ModelRegistry(Protocol):
             RegistryObjectNotVisible: The registry does not reveal whether the model exists.
         """
 
-    def version_pages(self, about: int = 0) -> Iterator["VersionPage"]:
+    def version_pages(self, about: int = 0) -> Iterator[VersionPage]:
         """Yield all versions, ordered by name and number. ``about`` is the expected count."""
 
     def versions_of(self, name: str) -> list[RemoteVersion]:

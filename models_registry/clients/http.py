@@ -72,7 +72,7 @@ class HttpClient:
                 f"The response from {self.label} is not JSON. Check the registry's URL."
             ) from None
 
-    def stream(self, url: str) -> Generator[bytes, None, None]:
+    def stream(self, url: str) -> Generator[bytes]:
         """Stream a file."""
         with self._open(url, None) as response:
             yield from response.iter_content(_CHUNK_BYTES)

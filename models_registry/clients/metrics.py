@@ -1,9 +1,9 @@
 """Helpers for the entries of ``ModelVersion.metrics``."""
 
 from collections.abc import Iterable
-from typing import Any, TypeAlias
+from typing import Any
 
-Metric: TypeAlias = dict[str, Any]
+type Metric = dict[str, Any]
 
 
 def get_series(metric: Metric) -> tuple[str, str, str]:

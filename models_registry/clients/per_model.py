@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, TypeVar
+from typing import Final
 
 from models_registry.clients.base import RemoteModel, RemoteRun, RemoteVersion
 from models_registry.clients.naming import matches_patterns
@@ -12,8 +12,6 @@ from models_registry.models import ModelVersion, Registry
 
 MAX_PAGES: Final = 1000
 """Ends a listing whose pagination does not terminate."""
-
-RemoteT = TypeVar("RemoteT", RemoteModel, RemoteVersion)
 
 
 @dataclass(frozen=True)
@@ -99,6 +97,6 @@ def to_remote_version(name: str, row: ModelVersion) -> RemoteVersion:
     )
 
 
-def add_fingerprint(remote: RemoteT) -> RemoteT:
+def add_fingerprint[RemoteT: (RemoteModel, RemoteVersion)](remote: RemoteT) -> RemoteT:
     """Return the model or version with a fingerprint of its fields."""
     return replace(remote, fingerprint=compute_fingerprint(remote))

@@ -43,7 +43,7 @@ def to_int(value: object) -> int | None:
         return None
     try:
         number = int(value) if isinstance(value, int | str | float) else None
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return number if number is not None and abs(number) < 2**63 else None
 
@@ -53,7 +53,7 @@ def to_time(value: object) -> datetime | None:
     try:
         time = value if isinstance(value, datetime) else datetime.fromisoformat(to_text(value))
         return time.astimezone(UTC) if time.tzinfo else time.replace(tzinfo=UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

@@ -25,16 +25,16 @@ class Lifecycle(models.TextChoices):
 
 
 class InventoryModelQuerySet(models.QuerySet["InventoryModel"]):
-    def visible_to(self, user: "User") -> "InventoryModelQuerySet":
+    def visible_to(self, user: "User") -> InventoryModelQuerySet:
         """Return the records in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user), merged_into=None)
 
-    def with_id(self, pk: int) -> "InventoryModelQuerySet":
+    def with_id(self, pk: int) -> InventoryModelQuerySet:
         """Return the record with this ID, or the one that it was merged into."""
         current = Coalesce("merged_into", "pk", output_field=models.BigIntegerField())
         return self.filter(pk__in=InventoryModel.objects.filter(pk=pk).values(current=current))
 
-    def named(self, name: str) -> "InventoryModelQuerySet":
+    def named(self, name: str) -> InventoryModelQuerySet:
         """Return the records with this name, or whose artifact has it."""
         return self.filter(
             models.Q(name=name) | models.Q(artifact__in=Artifact.objects.named(name)),

@@ -61,7 +61,7 @@ UNFINISHED_STATES = (AliasOrderState.WANTED, AliasOrderState.SETTING, AliasOrder
 
 
 class AliasOrderQuerySet(models.QuerySet["AliasOrder"]):
-    def waiting(self) -> "AliasOrderQuerySet":
+    def waiting(self) -> AliasOrderQuerySet:
         """Return the due orders of enabled registries, oldest first.
 
         Rejected orders are retried while the version exists, because MLflow permissions can change
@@ -72,17 +72,17 @@ class AliasOrderQuerySet(models.QuerySet["AliasOrder"]):
         refused = models.Q(state=AliasOrderState.REFUSED, version__gone_at=None)
         return due.filter(unfinished | refused).order_by("pk")
 
-    def in_flight(self) -> "AliasOrderQuerySet":
+    def in_flight(self) -> AliasOrderQuerySet:
         """Return the orders that a worker is applying. Postponed orders have a message and are excluded."""
         leased = self.filter(state=AliasOrderState.SETTING, sentence="")
         return leased.filter(try_at__gt=timezone.now())
 
-    def idle(self) -> "AliasOrderQuerySet":
+    def idle(self) -> AliasOrderQuerySet:
         """Return the unfinished orders that no worker is applying."""
         leased = models.Q(state=AliasOrderState.SETTING, sentence="", try_at__gt=timezone.now())
         return self.filter(state__in=UNFINISHED_STATES).exclude(leased)
 
-    def possibly_applied(self) -> "AliasOrderQuerySet":
+    def possibly_applied(self) -> AliasOrderQuerySet:
         """Return the orders that reached MLflow or may have."""
         unanswered = models.Q(state=AliasOrderState.OVERTAKEN, tries__gt=0)
         started = models.Q(state__in=[AliasOrderState.SETTING, AliasOrderState.SET])

@@ -61,28 +61,28 @@ class Severity(models.TextChoices):
 
 
 class FindingQuerySet(models.QuerySet["Finding"]):
-    def visible_to(self, user: "User") -> "FindingQuerySet":
+    def visible_to(self, user: "User") -> FindingQuerySet:
         """Return the findings in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def open(self) -> "FindingQuerySet":
+    def open(self) -> FindingQuerySet:
         """Return the findings that are neither accepted nor resolved."""
         return self.filter(state=FindingState.OPEN)
 
-    def unsettled(self) -> "FindingQuerySet":
+    def unsettled(self) -> FindingQuerySet:
         """Return the open and accepted findings."""
         return self.exclude(state=FindingState.SETTLED)
 
-    def for_models(self) -> "FindingQuerySet":
+    def for_models(self) -> FindingQuerySet:
         """Return the findings about models in MLflow."""
         return self.filter(model__isnull=False)
 
-    def about_live_state(self, artifact_name: Any) -> "FindingQuerySet":
+    def about_live_state(self, artifact_name: Any) -> FindingQuerySet:
         """Return the unresolved findings that a target does not run the artifact as approved."""
         rows = self.unsettled().alias(artifact_name=Cast(KT("facts__artifact"), models.TextField()))
         return rows.filter(kind__in=LIVE_STATE_KINDS, artifact_name=artifact_name)
 
-    def about_model(self, model: Any, project: Any, artifact_name: Any) -> "FindingQuerySet":
+    def about_model(self, model: Any, project: Any, artifact_name: Any) -> FindingQuerySet:
         """Return a model's findings from its registry and its targets. Accepts values or expressions."""
         from_target = models.Q(kind__in=LIVE_STATE_KINDS, artifact_name=artifact_name)
         rows = self.alias(artifact_name=Cast(KT("facts__artifact"), models.TextField()))

@@ -5,14 +5,14 @@ a rolling upgrade, and the copy reveals that.
 """
 
 from enum import StrEnum
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from django.db.models import F, Q, TextField, Value
 from django.db.models.fields.json import KT
 from django.db.models.functions import Coalesce
 from django.db.models.lookups import Exact
 
-MessageField: TypeAlias = Literal["mismatch", "digest_sentence", "metric_remarks"]
+type MessageField = Literal["mismatch", "digest_sentence", "metric_remarks"]
 
 
 class VersionProblem(StrEnum):

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class RegisteredModelQuerySet(models.QuerySet["RegisteredModel"]):
-    def visible_to(self, user: "User") -> "RegisteredModelQuerySet":
+    def visible_to(self, user: "User") -> RegisteredModelQuerySet:
         """Return the models in projects that the user can view."""
         return self.filter(registry__project__in=Project.objects.visible_to(user))
 

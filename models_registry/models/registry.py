@@ -41,15 +41,15 @@ FILE_NAME_VALIDATOR = RegexValidator(
 
 
 class RegistryQuerySet(models.QuerySet["Registry"]):
-    def visible_to(self, user: "User") -> "RegistryQuerySet":
+    def visible_to(self, user: "User") -> RegistryQuerySet:
         """Return the registries in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def read(self) -> "RegistryQuerySet":
+    def read(self) -> RegistryQuerySet:
         """Return the enabled registries of projects that are not archived."""
         return self.filter(is_active=True, project__archived_at=None)
 
-    def due(self) -> "RegistryQuerySet":
+    def due(self) -> RegistryQuerySet:
         """Return the registries that are due for a sync and not leased."""
         now = timezone.now()
         return (
@@ -136,7 +136,7 @@ class Registry(models.Model):
         server = parse_server_arn(self.tracking_url)
         return server.url if server else self.tracking_url
 
-    def shares_models_with(self, other: "Registry") -> bool:
+    def shares_models_with(self, other: Registry) -> bool:
         """Return whether a name means the same model in both. An unknown metastore may be any."""
         metastores = {self.metastore_id, other.metastore_id} - {""}
         return self.location == other.location and len(metastores) <= 1

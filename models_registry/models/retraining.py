@@ -26,11 +26,11 @@ MIN_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS = 60, 30 * DAY
 
 
 class TriggerQuerySet(models.QuerySet["RetrainingTrigger"]):
-    def visible_to(self, user: "User") -> "TriggerQuerySet":
+    def visible_to(self, user: "User") -> TriggerQuerySet:
         """Return the triggers in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def get_for_model(self, model: RegisteredModel) -> "RetrainingTrigger | None":
+    def get_for_model(self, model: RegisteredModel) -> RetrainingTrigger | None:
         """Return the model's own trigger, or else the project's default trigger."""
         rows = self.filter(
             models.Q(model=model) | models.Q(model=None), project_id=model.registry.project_id
@@ -128,19 +128,19 @@ class Origin(models.TextChoices):
 
 
 class RetrainingQuerySet(models.QuerySet["RetrainingRequest"]):
-    def visible_to(self, user: "User") -> "RetrainingQuerySet":
+    def visible_to(self, user: "User") -> RetrainingQuerySet:
         """Return the requests in projects that the user can view."""
         return self.filter(model__registry__project__in=Project.objects.visible_to(user))
 
-    def open(self) -> "RetrainingQuerySet":
+    def open(self) -> RetrainingQuerySet:
         """Return the requests that have not ended."""
         return self.filter(state__in=OPEN_STATES)
 
-    def waiting(self) -> "RetrainingQuerySet":
+    def waiting(self) -> RetrainingQuerySet:
         """Return the open requests that are due and not leased."""
         return self.open().filter(try_at__lte=timezone.now()).order_by("try_at", "pk")
 
-    def overdue(self) -> "RetrainingQuerySet":
+    def overdue(self) -> RetrainingQuerySet:
         """Return the open requests that have timed out."""
         return self.open().filter(expires_at__lte=timezone.now())
 

@@ -57,16 +57,16 @@ class IntegrityOutcome(models.TextChoices):
 
 
 class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
-    def visible_to(self, user: "User") -> "ModelVersionQuerySet":
+    def visible_to(self, user: "User") -> ModelVersionQuerySet:
         """Return the versions in projects that the user can view."""
         return self.filter(model__registry__project__in=Project.objects.visible_to(user))
 
-    def waiting_for_files(self) -> "ModelVersionQuerySet":
+    def waiting_for_files(self) -> ModelVersionQuerySet:
         """Return the versions whose files are due to be read, oldest first."""
         due = self.filter(intake=Intake.WAITING, gone_at=None, intake_due_at__lte=timezone.now())
         return due.order_by("pk")
 
-    def refreshable(self) -> "ModelVersionQuerySet":
+    def refreshable(self) -> ModelVersionQuerySet:
         """Return the versions whose metrics can be read again. Matches ``is_refreshable``."""
         return self.filter(
             ~models.Q(run_id="", mlflow_model_id="") | models.Q(source__startswith=MODELS_SCHEME),
@@ -75,7 +75,7 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
             model__registry__is_active=True,
         )
 
-    def prompts(self) -> "ModelVersionQuerySet":
+    def prompts(self) -> ModelVersionQuerySet:
         """Return the prompt versions whose evaluations can be read."""
         return self.filter(
             model__artifact__kind=ArtifactKind.PROMPT,
@@ -85,11 +85,11 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
             model__registry__is_active=True,
         )
 
-    def with_scores(self) -> "ModelVersionQuerySet":
+    def with_scores(self) -> ModelVersionQuerySet:
         """Return the models whose metrics, and the prompts whose evaluations, can be read."""
         return self.refreshable() | self.prompts()
 
-    def due_for_recheck(self) -> "ModelVersionQuerySet":
+    def due_for_recheck(self) -> ModelVersionQuerySet:
         """Return the mismatched versions that are due for another check."""
         now = timezone.now()
         due = models.Q(confirmed_at__lte=now - timedelta(hours=1)) | models.Q(
@@ -98,7 +98,7 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
         )
         return self.filter(due).exclude(mismatch="")
 
-    def due_while_deployed(self) -> "ModelVersionQuerySet":
+    def due_while_deployed(self) -> ModelVersionQuerySet:
         """Return the versions whose periodic check is due if they are deployed, longest due first."""
         due = models.Q(check_due_at=None) | models.Q(check_due_at__lte=timezone.now())
         rows = self.filter(due, gone_at=None, model__registry__is_active=True)

@@ -67,7 +67,7 @@ def download_plots(client: PlotSource, version: ModelVersion) -> PlotDownload:
             result.plots.append(_download(client, plot))
         except ImageRejected as error:
             skipped[str(error)].append(plot.path)
-        except (RegistryRejected, RegistryServerError):
+        except RegistryRejected, RegistryServerError:
             skipped["the download failed"].append(plot.path)
             result.fingerprint = ""
     result.remarks += [f"Skipped {join_first(paths)}: {why}." for why, paths in skipped.items()]

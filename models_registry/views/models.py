@@ -244,7 +244,7 @@ def build_registry_context(
     }
 
 
-def get_display_findings(findings: "QuerySet[Finding]") -> list[Finding]:
+def get_display_findings(findings: QuerySet[Finding]) -> list[Finding]:
     """Return the findings to display, open ones first and then newest first."""
     related = findings.select_related("environment__project", "version", "settled_by")
     return list(related.order_by("state", "-pk")[:MAX_FINDINGS])

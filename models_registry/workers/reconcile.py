@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from django.utils import timezone
 
@@ -50,7 +50,6 @@ MAX_LISTED_NAMES: Final = 5
 PROGRESS_INTERVAL: Final = 50
 """Individual lookups between lease renewals."""
 
-T = TypeVar("T")
 VersionKey = tuple[str, int]
 ProgressCallback = Callable[[SyncPhase, int, int], None]
 """Receives the phase, the completed count and the total (0 if unknown)."""
@@ -375,7 +374,9 @@ class RegistryReconciler:
             self.hidden[label] = error.sentence
             return False
 
-    def _iter_with_progress(self, items: Iterable[T], total: int, before: int = 0) -> Iterator[T]:
+    def _iter_with_progress[T](
+        self, items: Iterable[T], total: int, before: int = 0
+    ) -> Iterator[T]:
         """Yield the items, periodically reporting progress to renew the lease."""
         for count, item in enumerate(items, start=before + 1):
             yield item

@@ -137,7 +137,7 @@ def _decode_cursor(cursor: str | None) -> tuple[str, int | None]:
     try:
         decoded = base64.b64decode(cursor + "=" * (-len(cursor) % 4), altchars=b"-_", validate=True)
         match = _CURSOR_PATTERN.fullmatch(decoded.decode("ascii"))
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         match = None
     if match is None or int(match[2]) > _MAX_KEY:
         raise ValidationError(

@@ -51,7 +51,7 @@ class AccountThrottle(SimpleRateThrottle):
     scope = "account"
     num_requests: int | None
     duration: int | None
-    _client: "redis.Redis | None" = None
+    _client: redis.Redis | None = None
     _client_lock = threading.Lock()
     _breaker = CircuitBreaker()
 
@@ -88,7 +88,7 @@ class AccountThrottle(SimpleRateThrottle):
         batch.remaining -= 1
         return batch.end_count - batch.remaining, batch.previous_count
 
-    def _reserve_batch(self, key: str, window: int, length: int) -> "_Batch":
+    def _reserve_batch(self, key: str, window: int, length: int) -> _Batch:
         """Reserve the account's next batch of requests in one round trip."""
         size = max(1, (self.num_requests or 0) // BATCHES_PER_WINDOW)
         window_key = f"{key}:{window}"
@@ -107,7 +107,7 @@ class AccountThrottle(SimpleRateThrottle):
         )
 
     @classmethod
-    def connection(cls) -> "redis.Redis":
+    def connection(cls) -> redis.Redis:
         """Return the process-wide cache client.
 
         It is created once, because discarding a second client would close connections that threads

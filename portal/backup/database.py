@@ -168,7 +168,7 @@ def load_database(client: PostgresClient, archive: Archive) -> None:
         psql.write(_AFTER_SQL)
 
 
-def _iter_script(client: PostgresClient, archive: Archive) -> Generator[bytes, None, None]:
+def _iter_script(client: PostgresClient, archive: Archive) -> Generator[bytes]:
     options = ["--file=-", "--schema=public", "--no-owner", "--no-comments", "--no-tablespaces"]
     with (
         ThreadPoolExecutor(1) as pool,

@@ -37,7 +37,7 @@ class Manifest:
         writer.add_bytes(_NAME, json.dumps({"format": _FORMAT, **asdict(self)}, indent=1).encode())
 
     @classmethod
-    def read(cls, archive: Archive) -> "Manifest":
+    def read(cls, archive: Archive) -> Manifest:
         """Return the archive's manifest.
 
         Raises:

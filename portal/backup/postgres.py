@@ -71,7 +71,7 @@ class PostgresClient:
                 raise BackupError(f"{program} failed with status {process.returncode}. {message}")
 
 
-def _has_failed(process: "subprocess.Popen[bytes]") -> bool:
+def _has_failed(process: subprocess.Popen[bytes]) -> bool:
     try:
         return bool(process.wait(timeout=1))
     except subprocess.TimeoutExpired:

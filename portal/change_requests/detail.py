@@ -46,7 +46,7 @@ class ChangeRequestDetail:
     viewer: User
 
     @classmethod
-    def load(cls, number: int, viewer: User) -> "ChangeRequestDetail | None":
+    def load(cls, number: int, viewer: User) -> ChangeRequestDetail | None:
         """Load a change request, or return None if it is not visible to the user."""
         data = load_change_request_data(number, viewer)
         return cls(data, viewer) if data else None

@@ -17,7 +17,7 @@ COLUMNS: Final = (
 )  # fmt: skip
 
 
-def iter_csv_lines(requests: "QuerySet[ChangeRequest]", sorting: Sorting) -> Iterator[str]:
+def iter_csv_lines(requests: QuerySet[ChangeRequest], sorting: Sorting) -> Iterator[str]:
     """Yield the header and the rows, in the list's order, loading them in batches."""
     yield format_csv_row(COLUMNS)
     decisions = Approval.objects.filter(voided_at=None).order_by("given_at")

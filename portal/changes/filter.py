@@ -32,7 +32,7 @@ class ChangesFilter(ChangeCriteriaForm):
         if isinstance(field, forms.ChoiceField):
             field.choices = [("", "Any"), *self._get_project_choices()]
 
-    def filter_queryset(self, requests: "QuerySet[ChangeRequest]") -> "QuerySet[ChangeRequest]":
+    def filter_queryset(self, requests: QuerySet[ChangeRequest]) -> QuerySet[ChangeRequest]:
         """Apply the filters. Returns no rows if the form is invalid."""
         if not self.is_bound:
             return requests

@@ -132,7 +132,7 @@ def _plan_projects(run: Run, remaining: deque[Entry], *, holds_locks: bool) -> b
 
     Rolling back to the savepoint releases the locks, but does not wake those who already wait.
     """
-    savepoint = transaction.savepoint()
+    savepoint = transaction.savepoint_create()
     if run.proposals:
         run.propose()
         transaction.savepoint_rollback(savepoint)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 from uuid import UUID
 
 from django.db import transaction
@@ -19,9 +19,6 @@ from common.db.nesting import call_nested
 from portal.configuration.credentials import redact
 from portal.configuration.schema import Entry
 from portal.configuration.source import Message, Path, Source
-
-T = TypeVar("T")
-ModelT = TypeVar("ModelT", bound=Model)
 
 
 @dataclass
@@ -79,7 +76,7 @@ class Run:
     warnings: list[Message] = field(default_factory=list)
     proposals: list[tuple[Change, Callable[[], object]]] = field(default_factory=list)
 
-    def repeat(self) -> "Run":
+    def repeat(self) -> Run:
         """Return a run that makes changes again after a rollback, without reporting them twice."""
         return replace(self, source=self.source.copy(), changes=[], warnings=[], proposals=[])
 
@@ -93,14 +90,14 @@ class Run:
         }
         return [entry for entry in self.root.get_children(section) if entry.path in paths]
 
-    def iterate(self, items: Iterable[T]) -> Iterator[T]:
+    def iterate[T](self, items: Iterable[T]) -> Iterator[T]:
         """Yield the items. Once the run holds locks, it checks for waiters before each."""
         for item in items:
             if self.changes:
                 self.check_waiters()
             yield item
 
-    def perform(self, change: Change, action: Callable[[], T]) -> T | None:
+    def perform[T](self, change: Change, action: Callable[[], T]) -> T | None:
         """Call the action, and return its result unless it was rejected or needs a second person."""
         self.check_waiters()
         check = LastReviewerCheck(self.user) if change.may_remove_reviewer else None
@@ -193,7 +190,9 @@ class Run:
             self.warn(path, f"The account {user.username} is deactivated, and is skipped.")
         return not user.is_active
 
-    def find(self, rows: QuerySet[ModelT], key: str, name: str, path: Path) -> ModelT | None:
+    def find[ModelT: Model](
+        self, rows: QuerySet[ModelT], key: str, name: str, path: Path
+    ) -> ModelT | None:
         """Return the shared object that a value refers to, or record that there is none."""
         row = rows.filter(**{key: name}).first()
         if row is None:

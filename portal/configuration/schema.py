@@ -47,8 +47,8 @@ class Section:
 
     fields: Mapping[str, Field]
     identity: tuple[str, ...] = ()
-    lists: Mapping[str, "Section"] = field(default_factory=dict)
-    mappings: Mapping[str, "Section"] = field(default_factory=dict)
+    lists: Mapping[str, Section] = field(default_factory=dict)
+    mappings: Mapping[str, Section] = field(default_factory=dict)
     is_partial: bool = False
 
 
@@ -58,7 +58,7 @@ class Entry:
 
     path: Path
     values: dict[str, Any] = field(default_factory=dict)
-    children: dict[str, list["Entry"]] = field(default_factory=dict)
+    children: dict[str, list[Entry]] = field(default_factory=dict)
     is_usable: bool = True
     """False if a required value is missing or invalid."""
     omitted: list[str] = field(default_factory=list)
@@ -67,7 +67,7 @@ class Entry:
     def __getitem__(self, key: str) -> Any:
         return self.values[key]
 
-    def get_children(self, key: str) -> list["Entry"]:
+    def get_children(self, key: str) -> list[Entry]:
         """Return the usable entries under the key."""
         return [child for child in self.children.get(key, ()) if child.is_usable]
 

@@ -80,7 +80,7 @@ class Source:
             self.is_readable = False
             self.errors.append(Message(name, error.line, "", error.message))
 
-    def copy(self) -> "Source":
+    def copy(self) -> Source:
         """Return the same files with their own list of errors."""
         return replace(self, errors=list(self.errors), _invalid=set(self._invalid))
 

@@ -151,7 +151,7 @@ def _render_page(file: Path) -> ManualPage:
     return ManualPage(name, title, mark_safe(html), sections)  # noqa: S308 -- raw HTML is escaped
 
 
-def _split_at_headings(tokens: Sequence["Token"]) -> Iterator[tuple[str, str, Sequence["Token"]]]:
+def _split_at_headings(tokens: "Sequence[Token]") -> "Iterator[tuple[str, str, Sequence[Token]]]":
     """Give each heading an ``id``, and yield its text, its anchor and the tokens below it."""
     starts = [index for index, token in enumerate(tokens) if token.type == "heading_open"]
     for start, end in zip(starts, [*starts[1:], len(tokens)], strict=True):
@@ -166,7 +166,7 @@ def _split_at_headings(tokens: Sequence["Token"]) -> Iterator[tuple[str, str, Se
         yield heading, anchor, tokens[start + 3 : end]
 
 
-def _rewrite_links(tokens: Sequence["Token"], page: str) -> None:
+def _rewrite_links(tokens: "Sequence[Token]", page: str) -> None:
     """Point links and images at ``/help/``. Links to files outside the manual become plain text."""
     url = None
     for token in tokens:

@@ -52,10 +52,10 @@ class ReplicaReport:
     def name(self) -> str:
         return f"{self.role} on {self.host}"
 
-    def is_same_process(self, other: "ReplicaReport") -> bool:
+    def is_same_process(self, other: ReplicaReport) -> bool:
         return (self.name, self.process_id) == (other.name, other.process_id)
 
-    def find_differences(self, other: "ReplicaReport") -> list[str]:
+    def find_differences(self, other: ReplicaReport) -> list[str]:
         """Return the keys and storages that differ.
 
         During a key rotation, it is enough that each process accepts the key that the other uses.
@@ -125,5 +125,5 @@ def _read_pack_key_fingerprint() -> str:
     path = Path(settings.PACK_KEY_FILE)
     try:
         return load_or_create_pack_key(path).fingerprint if path.exists() else ""
-    except (PackBuildError, OSError):
+    except PackBuildError, OSError:
         return ""

@@ -6,7 +6,7 @@ import math
 import time
 from collections import OrderedDict, defaultdict
 from collections.abc import Hashable
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from common.long_polls.hold import Hold
 
@@ -15,15 +15,13 @@ POLL_SECONDS: Final = 5.0
 MEMORY_SECONDS: Final = 60.0
 """How long a message is remembered. Longer than any long poll."""
 
-KeyT = TypeVar("KeyT", bound=Hashable)
-
 
 class _Entry(NamedTuple):
     ticket: int
     channels: frozenset[str]
 
 
-class WaitingRoom(Generic[KeyT]):
+class WaitingRoom[KeyT: Hashable]:
     """Decides when each held request is due for another attempt. Not thread-safe."""
 
     def __init__(self) -> None:

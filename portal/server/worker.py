@@ -92,7 +92,7 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
             return super().handle(conn)
         try:
             return self._keepalive_after(conn, self.handle_request(attempt.request, conn))
-        except (OSError, StopIteration):
+        except OSError, StopIteration:
             self.log.debug("The client of a long poll has disconnected.")
         except Exception as error:  # noqa: BLE001 -- logged and answered with 500, as by gunicorn
             self.handle_error(attempt.request, conn.sock, conn.client, error)
@@ -217,7 +217,7 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
 def _is_closed_by_peer(client: socket.socket) -> bool:
     try:
         return not client.recv(1, socket.MSG_PEEK)
-    except (OSError, ValueError):  # a TLS socket cannot peek
+    except OSError, ValueError:  # a TLS socket cannot peek
         return False
 
 

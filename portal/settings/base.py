@@ -117,7 +117,6 @@ TEMPLATES = [
 
 FORM_RENDERER = "catalog.forms.renderer.Renderer"
 
-DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 
 CSRF_COOKIE_SAMESITE = "Lax"
 SECURE_CONTENT_TYPE_NOSNIFF = True

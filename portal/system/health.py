@@ -126,7 +126,7 @@ class WorkerCheck:
                 replies = app.control.ping(
                     timeout=WORKER_TIMEOUT_SECONDS, limit=1, connection=connection
                 )
-        except (RedisError, OperationalError, OSError):
+        except RedisError, OperationalError, OSError:
             log.warning("worker_not_asked", reason="the broker is not responding")
             return "the broker is not responding"
         return OK if replies else f"no worker responded within {WORKER_TIMEOUT_SECONDS:g} s"

@@ -42,7 +42,7 @@ class ChangesPage(Page):
     def filter_form(self) -> ChangesFilter:
         return ChangesFilter(self.filters or None, reader=self.caller)
 
-    def get_requests(self) -> "QuerySet[ChangeRequest]":
+    def get_requests(self) -> QuerySet[ChangeRequest]:
         """Return the visible requests that match the filters."""
         return self.filter_form.filter_queryset(ChangeRequest.objects.visible_to(self.caller))
 

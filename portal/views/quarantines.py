@@ -105,6 +105,6 @@ class RemoveQuarantine(PageAction, QuarantineDetailPage):
         return "Quarantine removed. Blocked requests continue once they are approved again."
 
 
-def _get_visible_quarantines(page: Page) -> "QuerySet[Bar]":
+def _get_visible_quarantines(page: Page) -> QuerySet[Bar]:
     quarantines = Bar.objects.redacted_for(page.caller)
     return quarantines.select_related("project", "barred_by", "lifted_by")

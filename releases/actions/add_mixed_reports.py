@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
 from django.conf import settings
 
@@ -20,7 +20,7 @@ from releases.models import Evidence, Release
 from report_formats.kind import Kind
 from report_formats.outcomes import EvidenceOutcome
 
-_CheckKey: TypeAlias = tuple[str, str]
+type _CheckKey = tuple[str, str]
 """An evidence kind and the name found in the report."""
 _ANY_NAME: Final = ""
 

@@ -22,7 +22,7 @@ class NewConditionSerializer(StrictSerializer):
         if isinstance(data, str):
             try:
                 data = json.loads(data)
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 raise serializers.ValidationError(
                     "Send each condition as a JSON object with text, owner and due_on."
                 ) from None

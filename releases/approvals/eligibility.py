@@ -107,7 +107,7 @@ class EligibleApprovers:
         authors = {author: group for author, group in self.authors.items() if group & everyone}
         return replace(review, endorsers=endorsers & everyone, authors=authors)
 
-    def with_substitutes(self, review: ReviewProgress) -> "EligibleApprovers":
+    def with_substitutes(self, review: ReviewProgress) -> EligibleApprovers:
         """Return a copy in which the substitutes match the rules that need one."""
         names = {rule.name for rule in review.rules if review.accepts_substitutes(rule)}
         holders = {name: self.holders[name] | review.substitutes for name in names}

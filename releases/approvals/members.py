@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import Exists, OuterRef, QuerySet
@@ -23,7 +23,7 @@ from catalog.permissions import Permission
 from common.db.compiled_query import compiled_query, compiled_values
 from releases.policy.document import ApprovalRule
 
-AbsenceSpan: TypeAlias = tuple[datetime, datetime]
+type AbsenceSpan = tuple[datetime, datetime]
 """The start and end of an absence."""
 
 

@@ -192,7 +192,7 @@ def get_occurrences(period: Period, since: datetime, until: datetime) -> list[Ti
 
 def _get_locks(
     user: User, since: datetime, until: datetime, projects: list[int] | None, tier: str
-) -> "QuerySet[Lock]":
+) -> QuerySet[Lock]:
     locks = Lock.objects.filter(
         Q(unlocked_at=None) | Q(unlocked_at__gt=since),
         Q(until=None) | Q(until__gt=since),

@@ -28,7 +28,7 @@ class CalendarAccess:
     """A user's permissions to manage freezes and change windows."""
 
     user: User
-    projects: "QuerySet[Project]"
+    projects: QuerySet[Project]
 
     @cached_property
     def can_manage_all(self) -> bool:

@@ -87,7 +87,7 @@ class RequestSummary(NamedTuple):
         )
 
 
-def load_request_summaries(requests: "QuerySet[ChangeRequest]") -> list[RequestSummary]:
+def load_request_summaries(requests: QuerySet[ChangeRequest]) -> list[RequestSummary]:
     """Load change requests for a list, in the queryset's order; one query."""
     try:
         chosen, parameters = requests.values_list("number").query.sql_with_params()

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from catalog.artifacts.authors import (
     BEFORE_STARTING_COMMIT_KEY,
@@ -19,8 +19,8 @@ from releases.contents.included_versions import (
 from releases.contents.own_commits import find_own_commits
 from releases.contents.version_changes import VersionChange
 
-Author: TypeAlias = Mapping[str, str] | int | None
-Part: TypeAlias = int | str
+type Author = Mapping[str, str] | int | None
+type Part = int | str
 """A part of a change: the ID of an item's artifact, ``VALUES`` or ``SCRIPTS``."""
 VALUES: Final = "the Helm values"
 SCRIPTS: Final = "the deployment scripts"

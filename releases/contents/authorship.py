@@ -54,7 +54,7 @@ class ReleaseAuthors:
     matches: Sequence[tuple[int, AuthorCredit]] = ()
     """Each credit that has an account, with the account's ID."""
 
-    def as_legacy(self) -> "ReleaseAuthors":
+    def as_legacy(self) -> ReleaseAuthors:
         """Return the authors according to the legacy rule."""
         return ReleaseAuthors(self.known, self.legacy_unknown)
 

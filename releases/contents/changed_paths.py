@@ -5,14 +5,13 @@ common commit therefore cover skipped builds and removed commits. None stands fo
 """
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import TypeAlias
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from models_registry.models import ModelVersion
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.version_graph import VersionGraph, VersionNode
 
-Paths: TypeAlias = frozenset[str] | None
+type Paths = frozenset[str] | None
 
 
 def join_paths(groups: Iterable[Collection[str] | None]) -> Paths:

@@ -99,7 +99,7 @@ class ReleaseCommits:
 
     def including(
         self, entries: Iterable[Mapping[str, Any]], repository: str, name: str
-    ) -> "ReleaseCommits":
+    ) -> ReleaseCommits:
         """Return a copy with the commits of something that is not an artifact."""
         commits = {row.id: replace(row, artifacts=list(row.artifacts)) for row in self.new}
         _add_commits(commits, entries, repository, name)

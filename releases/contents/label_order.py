@@ -7,7 +7,7 @@ For example, ``1.4.2-1`` is before ``1.4.2`` in SemVer, but after it as a packag
 import re
 from contextlib import suppress
 from itertools import zip_longest
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from packaging.version import InvalidVersion, Version
 
@@ -38,7 +38,7 @@ _STAGES: Final[dict[int | str, int]] = {
     **dict.fromkeys(("r", "rev", "build", "rebuild", "commits"), 1),
 }  # fmt: skip
 
-_Tokens: TypeAlias = list[int | str]
+type _Tokens = list[int | str]
 
 
 class _Label(NamedTuple):

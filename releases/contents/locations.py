@@ -4,14 +4,13 @@ A digest is only a claim unless something compares it with what is loaded. Other
 """
 
 from collections.abc import Collection, Iterable
-from typing import TypeAlias
 
 from catalog.artifacts.identity import READ_BY_DIGEST, find_same_content, strip_image_reference
 from catalog.models import ArtifactKind, ArtifactVersion
 from models_registry.models.proof import get_digest_proofs
 from releases.hooks import TARGET_PINS_IMAGES
 
-VersionPair: TypeAlias = tuple[ArtifactVersion, ArtifactVersion]
+type VersionPair = tuple[ArtifactVersion, ArtifactVersion]
 
 
 def find_relocated(pairs: Iterable[VersionPair], *, pins_images: bool = True) -> list[VersionPair]:

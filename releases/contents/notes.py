@@ -55,7 +55,7 @@ def list_entries(notes: str, version: str) -> list[str]:
     return sections.get(version.removeprefix("v")) or next(iter(sections.values()), [])
 
 
-def _link_urls(tokens: list["Token"]) -> None:
+def _link_urls(tokens: "list[Token]") -> None:
     is_in_link = False
     for token in tokens:
         if token.type in {"link_open", "link_close"}:

@@ -40,9 +40,9 @@ class VersionNode:
     has_list: bool
     is_exact: bool
     oldest_commit: str | None
-    base_version: "VersionNode | None" = field(default=None, repr=False)
-    previous_from_ci: "VersionNode | None" = field(default=None, repr=False)
-    parents: "list[VersionNode]" = field(default_factory=list, repr=False)
+    base_version: VersionNode | None = field(default=None, repr=False)
+    previous_from_ci: VersionNode | None = field(default=None, repr=False)
+    parents: list[VersionNode] = field(default_factory=list, repr=False)
     rests_on_claim: bool = False
 
     @property
@@ -54,7 +54,7 @@ class VersionNode:
     def has_unreported_base(self) -> bool:
         return bool(self.base) and self.base_version is None
 
-    def get_known_parents(self) -> "list[VersionNode]":
+    def get_known_parents(self) -> list[VersionNode]:
         """Return the base version, unless only a claim links this version to CI's history."""
         base = self.base_version
         return [base] if base and base.is_claim == self.is_claim else []
@@ -170,7 +170,7 @@ def _load_versions(ids: list[int]) -> QuerySet[ArtifactVersion]:
 
 
 @compiled_values
-def _load_node_fields(artifacts: list[int], first_id: int) -> "QuerySet[ArtifactVersion, Any]":
+def _load_node_fields(artifacts: list[int], first_id: int) -> QuerySet[ArtifactVersion, Any]:
     """Select the fields of ``VersionNode``."""
     oldest = KeyTextTransform("id", KeyTransform("-1", "commit_list__commits"))
     versions = ArtifactVersion.objects.annotate(base=Coalesce("registered_since", "authors_since"))

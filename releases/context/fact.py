@@ -1,12 +1,10 @@
 """Lazy facts, which are loaded at most once."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from releases.context.change import ChangeContext
-
-T = TypeVar("T")
 
 
 class ExpiredContextError(RuntimeError):
@@ -23,7 +21,7 @@ class FactGroup:
         self._change.check_is_current()
 
 
-class fact(Generic[T]):  # noqa: N801 -- a decorator, like property
+class fact[T]:  # noqa: N801 -- a decorator, like property
     """A cached property that refuses to load in an expired context. Assign to it to supply the value."""
 
     def __init__(self, load: Callable[[Any], T]) -> None:

@@ -59,7 +59,7 @@ def _load_reports(about: Q, rebuild: ArtifactVersion | Release) -> list[Evidence
     rows = Evidence.objects.for_rerun_check().filter(about).order_by("pk")
     rows = rows.annotate(is_earlier_build=Value(value=True))
     kinds = {row.kind for row in rows if carries_over(row)}
-    reports = [row for row in rows if row.kind in kinds]
+    reports: list[Evidence] = [row for row in rows if row.kind in kinds]
     prefetch_related_objects(reports, "release__artifact_versions")
     for report in reports:
         adapt_to_rebuild(report, rebuild.version)

@@ -80,7 +80,7 @@ def _read_inventory(evidence: Evidence) -> Inventory | None:
     if evidence.is_kept and evidence.pruned_at is None:
         try:
             return parse_stored_report(evidence).inventory
-        except (EvidenceLost, EvidenceRefused, EvidenceRejected):
+        except EvidenceLost, EvidenceRefused, EvidenceRejected:
             log.warning("evidence_indexed_from_facts", evidence=evidence.pk)
     return None
 

@@ -13,7 +13,7 @@ def find_later_items(versions: QuerySet[ArtifactVersion]) -> QuerySet[ReleaseIte
     """Select the items of undeployed requests that are newer than any build of the versions' commits."""
     versions = versions.order_by()
     pairs = versions.exclude(commit="").filter(artifact__versions__commit=F("commit"))
-    builds = versions.values("pk").union(pairs.values("artifact__versions"))
+    builds = versions.values("pk").union(pairs.values("artifact__versions")).order_by()
     earlier = ArtifactVersion.objects.filter(
         is_in_subquery("pk", builds),
         artifact=OuterRef("artifact_version__artifact"),

@@ -69,7 +69,7 @@ class _Evaluations(NamedTuple):
     datasets: set[tuple[str, str]]
 
     @classmethod
-    def load(cls, version: ArtifactVersion, *, before: datetime) -> "_Evaluations":
+    def load(cls, version: ArtifactVersion, *, before: datetime) -> _Evaluations:
         reports = Evidence.objects.about_content([version.pk]).without_monitoring()
         earlier = reports.filter(kind__in=MONITORING_KINDS, added_at__lt=before)
         rows = list(earlier.values_list("kind", "name", "named_by", "facts__dataset"))

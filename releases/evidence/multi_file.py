@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
-from typing import BinaryIO, Final, TypeAlias, cast
+from typing import BinaryIO, Final, cast
 
 from releases.evidence.storage import hash_stream
 from report_formats.errors import EvidenceRefused, EvidenceRejected
@@ -15,7 +15,7 @@ from report_formats.inventory import Inventory
 from report_formats.kind import Kind
 from report_formats.port import Parsed
 
-FileManifest: TypeAlias = list[dict[str, str | int]]
+type FileManifest = list[dict[str, str | int]]
 """`name`, `sha256` and `size` of each file."""
 _ZIP_EPOCH: Final = (1980, 1, 1, 0, 0, 0)
 _MAX_IN_MEMORY_BYTES: Final = 1024 * 1024

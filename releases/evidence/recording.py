@@ -81,7 +81,7 @@ def _load_released(digests: list[str], project_id: int) -> QuerySet[ReleaseItem,
     versions = aliases.order_by().values("pk").union(_get_later_builds(aliases))
     items = ReleaseItem.objects.filter(artifact_version__in=versions)
     later = find_later_items(aliases).values_list("release", Value(0))
-    return items.values_list("release", "artifact_version").order_by().union(later)
+    return items.values_list("release", "artifact_version").order_by().union(later).order_by()
 
 
 def _get_later_builds(versions: QuerySet[ArtifactVersion]) -> QuerySet[ArtifactVersion, Any]:
@@ -103,7 +103,7 @@ def _lock_first_label(artifact_id: int, digest: str) -> QuerySet[ArtifactVersion
     first = labels.values("artifact").annotate(first=Min("pk")).values("first")
     return (
         ArtifactVersion.objects.select_for_update(no_key=True)
-        .filter(pk=Subquery(first))
+        .filter(pk=Subquery(first[:1]))
         .values_list("pk")
     )
 

@@ -135,7 +135,7 @@ def backfill_report_identity(evidence: Evidence) -> None:
     for report in _get_sibling_reports(evidence, _load_unidentified):
         try:
             parsed = parse_stored_report(report)
-        except (EvidenceLost, EvidenceRejected):
+        except EvidenceLost, EvidenceRejected:
             continue
         if not report.named_by:
             report.name, report.named_by = (

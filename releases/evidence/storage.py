@@ -21,7 +21,7 @@ _CHUNK_BYTES = 1024 * 1024
 class DurableFileSystemStorage(FileSystemStorage):
     """Writes atomically: to a temporary file that is flushed to disk and then renamed."""
 
-    def _save(self, name: str, content: "File[Any]") -> str:
+    def _save(self, name: str, content: File[Any]) -> str:
         path = Path(self.path(name))
         path.parent.mkdir(parents=True, exist_ok=True)
         handle, temp_path = tempfile.mkstemp(dir=path.parent, prefix=".writing-")
@@ -101,5 +101,5 @@ def _is_intact(sha256: str) -> bool:
     try:
         with storages["evidence"].open(get_storage_path(sha256), "rb") as stored:
             return hash_stream(cast("BinaryIO", stored))[0] == sha256
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False

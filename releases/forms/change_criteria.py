@@ -73,7 +73,7 @@ class ChangeCriteriaForm(PeriodFilterForm):
         if data.get("part") and "person" in data and data["person"] is None:
             self.add_error("person", "Enter a name or “me” to filter by involvement.")
 
-    def apply(self, requests: "QuerySet[ChangeRequest]") -> "QuerySet[ChangeRequest]":
+    def apply(self, requests: QuerySet[ChangeRequest]) -> QuerySet[ChangeRequest]:
         """Return the requests that match a valid form."""
         data = self.cleaned_data
         columns = {

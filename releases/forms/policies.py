@@ -118,7 +118,7 @@ class ChoosePolicyForm(forms.Form):
         help_text="The latest published version of each policy is listed.",
     )
 
-    def __init__(self, data: Any = None, *, offered: "QuerySet[PolicyVersion]") -> None:
+    def __init__(self, data: Any = None, *, offered: QuerySet[PolicyVersion]) -> None:
         super().__init__(data)
         field = self.fields["policy_version"]
         if isinstance(field, forms.ModelChoiceField):
@@ -155,8 +155,8 @@ class ActivatePolicyForm(forms.Form):
         self,
         data: Any = None,
         *,
-        visible: "QuerySet[Environment]",
-        offered: "QuerySet[Environment]",
+        visible: QuerySet[Environment],
+        offered: QuerySet[Environment],
     ) -> None:
         """List the ``offered`` environments.
 

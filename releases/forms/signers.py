@@ -63,7 +63,7 @@ class SignerForm(forms.Form):
             return None
         try:
             return json.loads(text)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise forms.ValidationError(
                 "Enter a single JSON object. gh prints one root per line, so paste only one line."
             ) from None

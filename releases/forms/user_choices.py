@@ -20,14 +20,14 @@ class UserChoiceField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not 
         return name
 
 
-def get_users_with_permission(permission: Permission, project: Project) -> "QuerySet[User]":
+def get_users_with_permission(permission: Permission, project: Project) -> QuerySet[User]:
     grants = ProjectUserObjectPermission.objects.with_permission(permission.codename)
     return User.objects.filter(
         pk__in=grants.filter(content_object=project).values("user_id"),
     )
 
 
-def set_user_choices(field: forms.Field, users: "QuerySet[User]") -> None:
+def set_user_choices(field: forms.Field, users: QuerySet[User]) -> None:
     """Set the queryset on a form's own copy of the field."""
     if isinstance(field, UserChoiceField):
         field.queryset = users

@@ -15,6 +15,7 @@ import json
 import math
 import operator
 from collections.abc import Callable, Mapping
+from functools import cache
 from typing import Any, Final
 
 from cel_expr_python import cel
@@ -58,19 +59,42 @@ _EQUALITIES: Final = ("_==_", "_!=_")
 _ORDERED: Final = ("string", "bool", "bytes", _TIMESTAMP, _DURATION)
 
 
-def build_cel_environment() -> Any:
-    """Return a CEL environment with these overloads."""
+def compile_program(expression: str) -> Any:
+    """Check the expression against all overloads, and return a program that can be evaluated.
+
+    The library cannot evaluate in an environment that declares a built-in overload again.
+    """
+    checked = _get_checking_environment().compile(expression)
+    return _get_running_environment().deserialize(checked.serialize())
+
+
+@cache
+def _get_checking_environment() -> Any:
     functions = [_arithmetic(name) for name in _ARITHMETIC]
     functions += [_comparison(name) for name in _COMPARISONS]
     functions += [_equality(name) for name in _EQUALITIES]
+    return _build_environment(functions)
+
+
+@cache
+def _get_running_environment() -> Any:
+    """Declare only the overloads that are implemented here."""
+    implemented = _implementations()
+    functions = [_arithmetic(name) for name in _ARITHMETIC]
+    for function in functions:
+        function["overloads"] = [row for row in function["overloads"] if row["id"] in implemented]
+    return _build_environment(functions)
+
+
+def _build_environment(functions: list[dict[str, Any]]) -> Any:
     replaced = [{"name": function["name"]} for function in functions]
-    functions.append(_nonzero())
-    config = {"stdlib": {"exclude_functions": replaced}, "functions": functions}
+    config = {"stdlib": {"exclude_functions": replaced}, "functions": [*functions, _nonzero()]}
     return cel.NewEnv(
         # YAML is a superset of JSON.
         config=cel.NewEnvConfigFromYaml(json.dumps(config)),
         variables=dict.fromkeys(CEL_VARIABLES, cel.Type.DYN),
         function_impls=_implementations(),
+        options=cel.Options(enable_pratt_parser=False),  # its errors do not name the wrong token
     )
 
 

@@ -11,7 +11,7 @@ import math
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import cache, lru_cache
+from functools import lru_cache
 from typing import Any, Final
 
 from cel_expr_python import cel
@@ -20,7 +20,7 @@ from common.canonical import Json
 from releases.gates.cel_environment import (
     CEL_VARIABLES,
     NONZERO_FUNCTION_NAME,
-    build_cel_environment,
+    compile_program,
 )
 from releases.gates.references import get_referenced_fields
 from releases.gates.tokens import find_operand_end, tokenize_expression
@@ -108,14 +108,9 @@ def compile_rule(expression: str) -> CompiledCelRule:
     return CompiledCelRule(expression, _compile(_guard_divisors(expression)), reads)
 
 
-@cache
-def _get_environment() -> Any:
-    return build_cel_environment()
-
-
 def _compile(expression: str) -> Any:
     try:
-        return _get_environment().compile(expression)
+        return compile_program(expression)
     except _ERRORS as error:
         raise _build_compile_error(str(error)) from None
 

@@ -267,5 +267,5 @@ def _failed_conditions(rule: CompiledCelRule, variables: Mapping[str, Json]) -> 
 def _is_false(part: str, variables: Mapping[str, Json]) -> bool:
     try:
         return not compile_rule(part).evaluate(variables)
-    except (RuleCompileError, RuleEvaluationError):
+    except RuleCompileError, RuleEvaluationError:
         return False

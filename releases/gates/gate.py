@@ -147,7 +147,9 @@ class BotPath:
     def allows(self, login: str, file: str) -> bool:
         names, globs = file.split("/"), self.path.split("/")
         return (
-            login == self.login and len(names) >= len(globs) and all(map(fnmatchcase, names, globs))
+            login == self.login
+            and len(names) >= len(globs)
+            and all(map(fnmatchcase, names, globs, strict=False))
         )
 
 
@@ -232,14 +234,14 @@ class GateOutcome:
     @classmethod
     def not_applicable(
         cls, message: str = "This gate does not apply to any item in the release."
-    ) -> "GateOutcome":
+    ) -> GateOutcome:
         """Return a result that does not block. Statements and API clients know it as ``pass``."""
         return cls(GateVerdict.PASS, message, applicable=False)
 
     @classmethod
     def for_item(
         cls, item: object, verdict: GateVerdict, text: str, satisfied_by: str = ""
-    ) -> "GateOutcome":
+    ) -> GateOutcome:
         """Start the message with the item. Pages name it in the row's title instead."""
         return cls(verdict, f"{item}: {text}", satisfied_by, layout=GateLayout(text))
 
@@ -248,7 +250,7 @@ class GateOutcome:
         """The text for pages, the API and notifications."""
         return self.explanation or self.message
 
-    def with_note(self, *, before: str = "", after: str = "") -> "GateOutcome":
+    def with_note(self, *, before: str = "", after: str = "") -> GateOutcome:
         """Return the outcome with text around its message and its explanation."""
         return replace(
             self,

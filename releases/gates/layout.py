@@ -30,7 +30,7 @@ class GateLayout:
     lists_values: bool = False
 
     @classmethod
-    def join(cls, layouts: Iterable["GateLayout"]) -> Self:
+    def join(cls, layouts: Iterable[GateLayout]) -> Self:
         parts = dict.fromkeys(layouts)
         return cls(
             " ".join(part.text for part in parts if part.text),

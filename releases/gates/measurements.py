@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from decimal import Decimal
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from common.canonical import canonical_digest
 from models_registry.display.metric_names import is_cross_validation_score, is_training_metric
@@ -13,7 +13,7 @@ _SHORT_DIGEST_LENGTH: Final = 8
 SYNONYMS: Final = {"accuracy": "accuracy_score", "accuracy_score": "accuracy"}
 """``mlflow.models.evaluate`` logs scikit-learn's name."""
 
-MetricKey: TypeAlias = tuple[str, str]
+type MetricKey = tuple[str, str]
 """A metric and a slice; the slice is empty for the overall value."""
 
 
@@ -86,7 +86,7 @@ class MetricMeasurement:
             return True
         return not (is_training_metric(self.metric) or self.is_on_training_data)
 
-    def has_same_data(self, other: "MetricMeasurement") -> bool:
+    def has_same_data(self, other: MetricMeasurement) -> bool:
         """Compare the digests or, if a value has none, the names.
 
         Two values without a dataset match. So do two uploaded reports unless both state one.
@@ -128,7 +128,7 @@ class MetricMeasurementSet:
     by_key: Mapping[MetricKey, Sequence[MetricMeasurement]] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, measurements: Iterable[MetricMeasurement]) -> "MetricMeasurementSet":
+    def of(cls, measurements: Iterable[MetricMeasurement]) -> MetricMeasurementSet:
         by_key: dict[MetricKey, list[MetricMeasurement]] = {}
         for measurement in measurements:
             by_key.setdefault(measurement.key, []).append(measurement)

@@ -4,13 +4,13 @@ import ast
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
-from typing import Final, TypeAlias
+from typing import Final
 
 from common.canonical import Json
 from releases.gates.cel_environment import CEL_VARIABLES
 from releases.gates.tokens import CelToken, tokenize_expression
 
-PathSegment: TypeAlias = str | int
+type PathSegment = str | int
 _MACROS: Final = frozenset({"all", "exists", "exists_one", "map", "filter"})
 
 
@@ -122,7 +122,7 @@ def _parse_literal(token: CelToken) -> PathSegment | None:
     if token.kind == "string":
         try:
             value = ast.literal_eval(token.text)
-        except (ValueError, SyntaxError):
+        except ValueError, SyntaxError:
             return None
         return value if isinstance(value, str) else None
     return int(token.text) if token.kind == "number" and token.text.isdecimal() else None

@@ -12,7 +12,7 @@ import json
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, TypeAlias
+from typing import Final
 
 from common.canonical import Json
 from releases.gates.references import VariableReference, find_references
@@ -21,7 +21,7 @@ from report_formats.facts.severity import SEVERITIES
 from report_formats.kind import Kind, ScanFinding, as_list, as_mapping
 from report_formats.port import Facts
 
-Violations: TypeAlias = Mapping[str, float]
+type Violations = Mapping[str, float]
 
 UNLISTED_FINDINGS_MARKER: Final = "findings that are not listed individually"
 """Marks an incomplete list. A waiver then applies only to the exact reports it was granted for."""

@@ -91,7 +91,7 @@ class DeployedChange:
             return self.release_id == release_id
         return self.content_digest == content_digest
 
-    def completes(self, other: "DeployedChange") -> bool:
+    def completes(self, other: DeployedChange) -> bool:
         """Return whether this is the other change, or applies the items of its release that it left out."""
         return self is other or (self.release_id == other.release_id and bool(other.not_applied))
 

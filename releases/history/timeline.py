@@ -34,7 +34,7 @@ class Revision:
     content: str
     change: DeployedChange
     undone_by: DeployedChange | None = None
-    reverted_by: "Revision | None" = None
+    reverted_by: Revision | None = None
     """The revision with which a promotion or emergency change returned to content from before this one."""
 
 

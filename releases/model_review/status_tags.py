@@ -9,8 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from django.conf import settings
-from django.contrib.postgres.aggregates import StringAgg
-from django.db.models import QuerySet, TextField, Value
+from django.db.models import QuerySet, StringAgg, TextField, Value
 from django.db.models.functions import MD5, Coalesce, Concat
 from django.utils import timezone
 
@@ -87,7 +86,7 @@ def _compute_fingerprints(artifacts: Sequence[int]) -> dict[int, str]:
         "environment__name",
         "environment__retired_at",
     )
-    text = StringAgg(Concat(*fields, output_field=TextField()), ",", order_by="number")
+    text = StringAgg(Concat(*fields, output_field=TextField()), Value(","), order_by="number")
     requests = ChangeRequest.objects.filter(**{f"{path}__in": artifacts}).order_by()
     return dict(requests.values_list(path).annotate(fingerprint=MD5(text)))
 

@@ -8,7 +8,7 @@ from releases.models.change_request import ChangeRequest
 
 
 class AutoPromotionQuerySet(models.QuerySet["AutoPromotion"]):
-    def pending(self) -> "AutoPromotionQuerySet":
+    def pending(self) -> AutoPromotionQuerySet:
         """Return the promotions that no worker has opened or skipped yet."""
         return self.filter(handled_at=None)
 

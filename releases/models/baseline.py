@@ -13,7 +13,7 @@ from releases.models.policy import Policy, PolicyVersion
 class BaselinePolicyQuerySet(models.QuerySet["BaselinePolicy"]):
     """Queries for baselines."""
 
-    def active(self) -> "BaselinePolicyQuerySet":
+    def active(self) -> BaselinePolicyQuerySet:
         """Return the active baselines with their policy versions, ordered by policy name."""
         rows = self.filter(ended_at=None).select_related("policy_version__policy")
         return rows.order_by("policy_version__policy__name")

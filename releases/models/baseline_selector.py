@@ -29,7 +29,7 @@ class EnvironmentSelector(NamedTuple):
             not allowed or value in allowed for allowed, value in zip(self, values, strict=True)
         )
 
-    def includes(self, other: "EnvironmentSelector") -> bool:
+    def includes(self, other: EnvironmentSelector) -> bool:
         """Return whether this selects every environment, present or future, that `other` selects."""
         return all(
             not ours or (theirs and theirs <= ours)

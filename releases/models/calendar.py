@@ -36,14 +36,14 @@ class InProgressAction(models.TextChoices):
 class PeriodQuerySet(models.QuerySet["Period"]):
     """Queries for freezes and change windows."""
 
-    def visible_to(self, user: "User") -> "PeriodQuerySet":
+    def visible_to(self, user: "User") -> PeriodQuerySet:
         """Return the periods that apply to a project the user can see."""
         if can_view_all_projects(user):
             return self
         visible = list(Project.objects.visible_to(user).values_list("pk", flat=True))
         return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=visible))
 
-    def with_visible_scope(self, user: "User") -> "PeriodQuerySet":
+    def with_visible_scope(self, user: "User") -> PeriodQuerySet:
         """Return the visible periods, annotated with ``projects`` (slugs) and ``project_names``."""
         is_selected = models.Func(
             models.F("pk"),
@@ -72,11 +72,11 @@ class PeriodQuerySet(models.QuerySet["Period"]):
             .select_related("created_by", "lifted_by")
         )
 
-    def active(self) -> "PeriodQuerySet":
+    def active(self) -> PeriodQuerySet:
         """Return the periods that have not been removed."""
         return self.filter(lifted_at=None)
 
-    def from_same_import(self, period: "Period") -> "PeriodQuerySet":
+    def from_same_import(self, period: Period) -> PeriodQuerySet:
         """Return the other current or future periods from the same import."""
         if period.taken_with is None:
             return self.none()
@@ -219,7 +219,7 @@ class Period(models.Model):
 
 
 class LockQuerySet(models.QuerySet["Lock"]):
-    def active(self, at: Any) -> "LockQuerySet":
+    def active(self, at: Any) -> LockQuerySet:
         return self.filter(
             models.Q(until=None) | models.Q(until__gt=at), unlocked_at=None, locked_at__lte=at
         )

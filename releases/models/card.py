@@ -43,11 +43,11 @@ def is_deployed_expression(version: str) -> Exists:
 
 
 class ModelCardQuerySet(models.QuerySet["ModelCard"]):
-    def visible_to(self, user: "User") -> "ModelCardQuerySet":
+    def visible_to(self, user: "User") -> ModelCardQuerySet:
         """Return the cards in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def requiring_review(self) -> "ModelCardQuerySet":
+    def requiring_review(self) -> ModelCardQuerySet:
         """Return the cards of deployed versions and each model's newest card.
 
         The card of a version that was replaced everywhere needs no further review.
@@ -59,7 +59,7 @@ class ModelCardQuerySet(models.QuerySet["ModelCard"]):
         )
         return self.filter(~Exists(newer) | is_deployed_expression("artifact_version"))
 
-    def overdue(self, at: "datetime | None" = None) -> "ModelCardQuerySet":
+    def overdue(self, at: "datetime | None" = None) -> ModelCardQuerySet:
         """Return the cards whose review is overdue at that time (default: now)."""
         return self.requiring_review().filter(next_review_at__lte=at or timezone.now())
 

@@ -58,26 +58,26 @@ IS_FULLY_DEPLOYED: Final = models.Q(
 
 
 class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
-    def visible_to(self, user: "User") -> "ChangeRequestQuerySet":
+    def visible_to(self, user: "User") -> ChangeRequestQuerySet:
         """Return the change requests in projects that the user can see."""
         if user.is_superuser and user.is_active:
             return self
         return self.filter(in_visible_project(user))
 
-    def open(self) -> "ChangeRequestQuerySet":
+    def open(self) -> ChangeRequestQuerySet:
         """Return the requests that have neither started nor ended."""
         return self.filter(state__in=OPEN_STATES)
 
-    def before_deployment(self) -> "ChangeRequestQuerySet":
+    def before_deployment(self) -> ChangeRequestQuerySet:
         """Return the requests that are open, or that wait for their deployer."""
         return self.filter(models.Q(state__in=OPEN_STATES) | AWAITS_DEPLOYER)
 
-    def waiting_for(self, user: "User") -> "ChangeRequestQuerySet":
+    def waiting_for(self, user: "User") -> ChangeRequestQuerySet:
         """Return the requests that need this user's approval, for the inbox."""
         can_wait = models.Q(state=ChangeRequestState.AWAITING_APPROVAL) | AWAITS_DEPLOYER
         return self.filter(can_wait, waiting_for__contains=[user.pk])
 
-    def queued(self) -> "ChangeRequestQuerySet":
+    def queued(self) -> ChangeRequestQuerySet:
         """Return the queued requests: rollbacks and emergencies first, then the oldest."""
         rank = models.Func(
             "kind",
@@ -86,15 +86,15 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
         )
         return self.filter(state=ChangeRequestState.QUEUED).order_by(rank, "number")
 
-    def deployed_since(self, failed: "ChangeRequest") -> "ChangeRequestQuerySet":
+    def deployed_since(self, failed: ChangeRequest) -> ChangeRequestQuerySet:
         """Return the requests deployed to the same environment after this one failed."""
         return self.filter(environment=failed.environment_id, deployed_at__gt=failed.state_since)
 
-    def applying(self, artifact: Any) -> "ChangeRequestQuerySet":
+    def applying(self, artifact: Any) -> ChangeRequestQuerySet:
         """Leave out the requests whose target did not apply an artifact, given as an ID or an expression."""
         return self.exclude(not_applied__contains=[artifact])
 
-    def fully_deployed(self) -> "ChangeRequestQuerySet":
+    def fully_deployed(self) -> ChangeRequestQuerySet:
         """Return the deployed requests of which no part was rolled back."""
         return self.filter(IS_FULLY_DEPLOYED)
 
@@ -361,7 +361,7 @@ class ChangeRequest(Confirmable):
         publish_on_commit(get_request_channel(self.number), get_queue_channel(self.environment_id))
 
     @classmethod
-    def get_requester_fields(cls) -> "dict[str, models.Field[Any, Any]]":
+    def get_requester_fields(cls) -> dict[str, models.Field[Any, Any]]:
         """Return the fields that the requester fills in, by name."""
         fields = {field.name: field for field in cls._meta.fields}
         return {name: fields[name] for name in cls.REQUESTER_FIELDS}
@@ -503,9 +503,9 @@ class GateResult(models.Model):
     """Use ``releases.reasons.stored.get_gate_params``. Null before 0.6.0."""
     evaluated_at = models.DateTimeField()
 
-    uploader_names: "tuple[str, ...] | list[str]" = ()
+    uploader_names: tuple[str, ...] | list[str] = ()
     """Names of the ``manual_uploaders`` who uploaded a report themselves, where the query selected them."""
-    issuer_names: "tuple[str, ...] | list[str]" = ()
+    issuer_names: tuple[str, ...] | list[str] = ()
     """Names of the others, who issued an unconfirmed credential that uploaded one."""
 
     class Meta:

@@ -89,7 +89,7 @@ class EnvironmentState(models.Model):
 
 
 class StateItemQuerySet(models.QuerySet["StateItem"]):
-    def deployed(self) -> "StateItemQuerySet":
+    def deployed(self) -> StateItemQuerySet:
         """Return the last successfully applied version of each artifact that is not retired."""
         return self.filter(ended_by=None, is_applied=True, state__outcome=AttemptOutcome.SUCCEEDED)
 

@@ -57,26 +57,26 @@ def is_about_content(versions: Iterable[int]) -> models.Func:
 
 
 class EvidenceQuerySet(models.QuerySet["Evidence"]):
-    def visible_to(self, user: "User") -> "EvidenceQuerySet":
+    def visible_to(self, user: "User") -> EvidenceQuerySet:
         """Return the evidence in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def valid(self, at: "datetime | None" = None) -> "EvidenceQuerySet":
+    def valid(self, at: "datetime | None" = None) -> EvidenceQuerySet:
         """Return the evidence that has not expired at that time (default: now)."""
         timestamp = at or timezone.now()
         return self.filter(models.Q(valid_until=None) | models.Q(valid_until__gt=timestamp))
 
-    def about_content(self, versions: Iterable[int]) -> "EvidenceQuerySet":
+    def about_content(self, versions: Iterable[int]) -> EvidenceQuerySet:
         """Return the reports about the versions' digests, whichever label they were uploaded to."""
         return self.filter(is_about_content(versions))
 
-    def with_labels(self) -> "EvidenceQuerySet":
+    def with_labels(self) -> EvidenceQuerySet:
         """Annotate ``labels``: the ids of all versions of the artifact that have the report's digest."""
         template = build_labels_sql("%(expressions)s")
         labels = models.Func(models.F("artifact_version"), template=template, output_field=_IDS)
         return self.annotate(labels=labels)
 
-    def for_rerun_check(self) -> "EvidenceQuerySet":
+    def for_rerun_check(self) -> EvidenceQuerySet:
         """Load what is needed to compare the reports of different subjects."""
         replaced = Evidence.objects.filter(replaced_by=models.OuterRef("pk"))
         rows = self.without_monitoring().with_path().annotate(has_replaced=models.Exists(replaced))
@@ -84,22 +84,22 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
             "run", "added_by", "release__project", "artifact_version__artifact"
         )
 
-    def with_path(self) -> "EvidenceQuerySet":
+    def with_path(self) -> EvidenceQuerySet:
         """Load ``path`` without the rest of the run."""
-        return self.annotate(path=Coalesce("run__path", models.Value("")))  # type: ignore[no-redef]  # fills the cached property
+        return self.annotate(path=Coalesce("run__path", models.Value("")))
 
-    def with_replaced(self) -> "EvidenceQuerySet":
+    def with_replaced(self) -> EvidenceQuerySet:
         """Annotate ``path``, and ``replaces``: a short description of each report that this one replaced."""
         fields = {name: name for name in ("id", "name", "file_name", "outcome", "summary")}
         replaced = Evidence.objects.filter(replaced_by=models.OuterRef("pk")).order_by("pk")
         described = ArraySubquery(replaced.values(json=JSONObject(**fields)))
         return self.with_path().annotate(replaces=described)
 
-    def without_monitoring(self) -> "EvidenceQuerySet":
+    def without_monitoring(self) -> EvidenceQuerySet:
         """Return the reports that gates and comparisons can read."""
         return self.exclude(is_monitoring=True)
 
-    def current(self) -> "EvidenceQuerySet":
+    def current(self) -> EvidenceQuerySet:
         """Return the reports that have not been replaced, oldest first."""
         return self.filter(replaced_by=None).order_by("id")
 
@@ -159,7 +159,7 @@ class Evidence(Confirmable):
     pruned_at = models.DateTimeField(null=True, editable=False)
     """When the retention policy deleted the file."""
 
-    also: Sequence["Evidence"] = ()
+    also: Sequence[Evidence] = ()
     """The reports of other kinds that an upload read from the same file. Not stored."""
 
     objects = EvidenceQuerySet.as_manager()

@@ -23,7 +23,7 @@ INDEX_FORMAT: Final = 4
 """Increase it when indexing reads more from a report. The backfill then indexes all reports again."""
 
 
-def _is_listed(entries: "type[ReportEntry]", field: str, user: "User") -> IsNull:
+def _is_listed(entries: type[ReportEntry], field: str, user: "User") -> IsNull:
     rows = entries._default_manager.filter(
         **{field: models.OuterRef("pk")}, evidence__replaced_by=None
     )
@@ -34,11 +34,11 @@ def _is_listed(entries: "type[ReportEntry]", field: str, user: "User") -> IsNull
 
 
 class PackageQuerySet(models.QuerySet["Package"]):
-    def visible_to(self, user: "User") -> "PackageQuerySet":
+    def visible_to(self, user: "User") -> PackageQuerySet:
         """Return the packages that a current report in one of the user's projects lists."""
         return self.filter(_is_listed(ReportComponent, "package", user))
 
-    def containing(self, text: str) -> "PackageQuerySet":
+    def containing(self, text: str) -> PackageQuerySet:
         """Return the packages whose name contains the text, ignoring case and separator style."""
         return self.filter(key__contains=Package.build_key(text))
 
@@ -73,11 +73,11 @@ class Package(models.Model):
 
 
 class VulnerabilityQuerySet(models.QuerySet["Vulnerability"]):
-    def visible_to(self, user: "User") -> "VulnerabilityQuerySet":
+    def visible_to(self, user: "User") -> VulnerabilityQuerySet:
         """Return the vulnerabilities that a current report in one of the user's projects lists."""
         return self.filter(_is_listed(ReportFinding, "vulnerability", user))
 
-    def containing(self, text: str) -> "VulnerabilityQuerySet":
+    def containing(self, text: str) -> VulnerabilityQuerySet:
         """Return the vulnerabilities whose name contains the text or that have it as an alias."""
         upper = text.upper()
         return self.filter(models.Q(name__contains=upper) | models.Q(identifiers__contains=[upper]))

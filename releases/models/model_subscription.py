@@ -17,7 +17,7 @@ CANDIDATE_LIFETIME: Final = timedelta(days=14)
 
 
 class ModelSubscriptionQuerySet(models.QuerySet["ModelSubscription"]):
-    def pending(self) -> "ModelSubscriptionQuerySet":
+    def pending(self) -> ModelSubscriptionQuerySet:
         """Return the subscriptions with a version to request, or a sweep to reconsider."""
         newer = get_releasable_versions().filter(
             model=models.OuterRef("model"), number__gt=models.OuterRef("last_number")

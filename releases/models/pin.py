@@ -8,7 +8,7 @@ from releases.models.change_request import ChangeRequest
 
 
 class PinQuerySet(models.QuerySet["Pin"]):
-    def active(self) -> "PinQuerySet":
+    def active(self) -> PinQuerySet:
         """Return the pins that have not ended."""
         return self.filter(ended_at=None)
 

@@ -10,7 +10,7 @@ from catalog.models.project import SLUG_VALIDATOR
 
 
 class PolicyQuerySet(models.QuerySet["Policy"]):
-    def visible_to(self, user: User) -> "PolicyQuerySet":
+    def visible_to(self, user: User) -> PolicyQuerySet:
         """Return the shared policies, and those of the projects that the user can view."""
         return self.filter(
             models.Q(project=None) | models.Q(project__in=Project.objects.visible_to(user))
@@ -53,13 +53,13 @@ class Policy(models.Model):
 
 
 class PolicyVersionQuerySet(models.QuerySet["PolicyVersion"]):
-    def visible_to(self, user: User) -> "PolicyVersionQuerySet":
+    def visible_to(self, user: User) -> PolicyVersionQuerySet:
         return self.filter(policy__in=Policy.objects.visible_to(user))
 
-    def usable_in(self, project: Project) -> "PolicyVersionQuerySet":
+    def usable_in(self, project: Project) -> PolicyVersionQuerySet:
         return self.filter(models.Q(policy__project=None) | models.Q(policy__project=project))
 
-    def latest_published(self) -> "PolicyVersionQuerySet":
+    def latest_published(self) -> PolicyVersionQuerySet:
         """Return the versions that can be activated: the newest published one of each policy."""
         published = self.filter(state=PolicyVersion.State.PUBLISHED)
         newest = published.order_by("policy_id", "-number").distinct("policy_id")

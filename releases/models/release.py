@@ -20,11 +20,11 @@ VERSION = RegexValidator(
 
 
 class ReleaseQuerySet(models.QuerySet["Release"]):
-    def visible_to(self, user: "User") -> "ReleaseQuerySet":
+    def visible_to(self, user: "User") -> ReleaseQuerySet:
         """Return the releases in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def composed_from(self, sources: Iterable["Release"]) -> "ReleaseQuerySet":
+    def composed_from(self, sources: Iterable[Release]) -> ReleaseQuerySet:
         """Return the composed releases with an item from one of these releases."""
         return self.filter(pk__in=ReleaseItem.objects.filter(source__in=sources).values("release"))
 
@@ -72,7 +72,7 @@ class Release(Confirmable):
         return self.version
 
     @cached_property
-    def sources(self) -> list["Release"]:
+    def sources(self) -> list[Release]:
         """The releases whose creators and quarantines count as its own.
 
         A chart or image that was added to a release stays as it is, so its source is not among them.

@@ -20,11 +20,11 @@ class ReviewOutcome(models.TextChoices):
 
 
 class ReviewQuerySet(models.QuerySet["Review"]):
-    def open(self) -> "ReviewQuerySet":
+    def open(self) -> ReviewQuerySet:
         """Return the reviews that are not completed."""
         return self.filter(reviewed_at=None)
 
-    def overdue(self, at: "datetime | None" = None) -> "ReviewQuerySet":
+    def overdue(self, at: "datetime | None" = None) -> ReviewQuerySet:
         """Return the reviews that are overdue at that time (default: now)."""
         return self.open().filter(due_at__lte=at or timezone.now())
 

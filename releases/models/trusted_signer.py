@@ -9,7 +9,7 @@ from catalog.models import Project
 
 
 class TrustedSignerQuerySet(models.QuerySet["TrustedSigner"]):
-    def active(self) -> "TrustedSignerQuerySet":
+    def active(self) -> TrustedSignerQuerySet:
         """Return the signers that have not been removed."""
         return self.filter(removed_at=None)
 

@@ -121,19 +121,19 @@ class ValidationDocument(models.Model):
 
 
 class ConditionQuerySet(models.QuerySet["Condition"]):
-    def visible_to(self, user: "User") -> "ConditionQuerySet":
+    def visible_to(self, user: "User") -> ConditionQuerySet:
         """Return the conditions in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def open(self) -> "ConditionQuerySet":
+    def open(self) -> ConditionQuerySet:
         """Return the conditions that are neither closed nor lapsed."""
         return self.filter(closed_at=None).exclude(change_request__state__in=ABANDONED_STATES)
 
-    def overdue(self, at: datetime) -> "ConditionQuerySet":
+    def overdue(self, at: datetime) -> ConditionQuerySet:
         """Return the open conditions whose due date has ended by that time."""
         return self.open().filter(due_on__lt=at.astimezone(UTC).date())
 
-    def for_display(self) -> "ConditionQuerySet":
+    def for_display(self) -> ConditionQuerySet:
         """Load the related rows that pages and the API show."""
         return self.select_related(
             "project", "owner", "set_by", "closed_by", "inventory_model", "change_request"

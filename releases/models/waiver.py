@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 class WaiverQuerySet(models.QuerySet["Waiver"]):
-    def visible_to(self, user: "User") -> "WaiverQuerySet":
+    def visible_to(self, user: "User") -> WaiverQuerySet:
         """Return the waivers in projects that the user can see."""
         if user.is_superuser and user.is_active:
             return self
         return self.filter(in_visible_project(user, "environment__project"))
 
-    def active(self, at: "datetime | None" = None) -> "WaiverQuerySet":
+    def active(self, at: "datetime | None" = None) -> WaiverQuerySet:
         """Return the waivers that are active at that time (default: now)."""
         return self.filter(
             ended_at=None,

@@ -24,17 +24,17 @@ class WaiverRequestState(models.TextChoices):
 
 
 class WaiverRequestQuerySet(models.QuerySet["WaiverRequest"]):
-    def visible_to(self, user: "User") -> "WaiverRequestQuerySet":
+    def visible_to(self, user: "User") -> WaiverRequestQuerySet:
         """Return the waiver requests in projects that the user can see."""
         if user.is_superuser and user.is_active:
             return self
         return self.filter(in_visible_project(user, "change_request__project"))
 
-    def pending(self) -> "WaiverRequestQuerySet":
+    def pending(self) -> WaiverRequestQuerySet:
         """Return the requests that were neither granted nor declined."""
         return self.filter(state=WaiverRequestState.PENDING)
 
-    def with_gate_status(self) -> "WaiverRequestQuerySet":
+    def with_gate_status(self) -> WaiverRequestQuerySet:
         """Annotate ``is_blocking``: whether the gate still blocks the change request."""
         results = GateResult.objects.filter(
             change_request=models.OuterRef("change_request"),

@@ -16,14 +16,12 @@ from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
-from typing import Generic, TypeAlias, TypeVar
 
-ApproverId = TypeVar("ApproverId", int, str)
-ApprovalSlot: TypeAlias = tuple[str, int]
+type ApprovalSlot = tuple[str, int]
 
 
 @dataclass(frozen=True, slots=True)
-class QuorumRule(Generic[ApproverId]):
+class QuorumRule[ApproverId: (int, str)]:
     """`required` different users out of `eligible` must approve.
 
     `count_once` are pairs of users of whom only one counts, across all rules.
@@ -41,7 +39,7 @@ class QuorumRule(Generic[ApproverId]):
 
 
 @dataclass(frozen=True, slots=True)
-class RuleProgress(Generic[ApproverId]):
+class RuleProgress[ApproverId: (int, str)]:
     """The progress of one rule; `signed_by` are the approvers assigned to it, sorted."""
 
     name: str
@@ -52,7 +50,7 @@ class RuleProgress(Generic[ApproverId]):
 
 
 @dataclass(frozen=True, slots=True)
-class Quorum(Generic[ApproverId]):
+class Quorum[ApproverId: (int, str)]:
     """The progress of all `rules`, in input order; `assignment` maps each counted approver to a rule."""
 
     met: bool
@@ -77,7 +75,7 @@ class QuorumFeasibility:
         return self.possible
 
 
-def solve_quorum(
+def solve_quorum[ApproverId: (int, str)](
     rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
 ) -> Quorum[ApproverId]:
     """Assign each approver to at most one rule, so that as many approvals as possible count.
@@ -90,7 +88,9 @@ def solve_quorum(
     return Quorum(all(not rule.missing for rule in progress), progress, assignment)
 
 
-def check_quorum_feasibility(rules: Sequence[QuorumRule[ApproverId]]) -> QuorumFeasibility:
+def check_quorum_feasibility[ApproverId: (int, str)](
+    rules: Sequence[QuorumRule[ApproverId]],
+) -> QuorumFeasibility:
     """Check Hall's condition: whether some group of eligible users can meet all rules.
 
     A rule without eligible users can never be met.
@@ -115,7 +115,7 @@ def check_quorum_feasibility(rules: Sequence[QuorumRule[ApproverId]]) -> QuorumF
     return QuorumFeasibility(possible=True)
 
 
-def find_needed_approvers(
+def find_needed_approvers[ApproverId: (int, str)](
     rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
 ) -> frozenset[ApproverId]:
     """Return the users whose approval, added now, would count toward the quorum."""
@@ -135,29 +135,35 @@ def find_needed_approvers(
     return frozenset(filter(helps, _all_eligible(rules) - approved))
 
 
-def get_delegation_partners(
+def get_delegation_partners[ApproverId: (int, str)](
     person: ApproverId, rules: Iterable[QuorumRule[ApproverId]]
 ) -> set[ApproverId]:
     """Return the people with whom this person counts once."""
     return {other for pair in _pairs(rules) if person in pair for other in pair} - {person}
 
 
-def _pairs(rules: Iterable[QuorumRule[ApproverId]]) -> list[tuple[ApproverId, ApproverId]]:
+def _pairs[ApproverId: (int, str)](
+    rules: Iterable[QuorumRule[ApproverId]],
+) -> list[tuple[ApproverId, ApproverId]]:
     return sorted({pair for rule in rules for pair in rule.count_once})
 
 
-def _all_eligible(rules: Iterable[QuorumRule[ApproverId]]) -> frozenset[ApproverId]:
+def _all_eligible[ApproverId: (int, str)](
+    rules: Iterable[QuorumRule[ApproverId]],
+) -> frozenset[ApproverId]:
     empty: frozenset[ApproverId] = frozenset()
     return empty.union(*(rule.eligible for rule in rules))
 
 
-def _scarce_first(rules: Sequence[QuorumRule[ApproverId]]) -> list[QuorumRule[ApproverId]]:
+def _scarce_first[ApproverId: (int, str)](
+    rules: Sequence[QuorumRule[ApproverId]],
+) -> list[QuorumRule[ApproverId]]:
     if len({rule.name for rule in rules}) != len(rules):
         raise ValueError("Two approval rules have the same name.")
     return sorted(rules, key=lambda rule: (len(rule.eligible), rule.name))
 
 
-def _assign_seats(
+def _assign_seats[ApproverId: (int, str)](
     rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
 ) -> dict[ApproverId, ApprovalSlot]:
     """Return the largest matching without a pair that counts once (branch and bound)."""
@@ -177,7 +183,7 @@ def _assign_seats(
     return best
 
 
-def _match(
+def _match[ApproverId: (int, str)](
     rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
 ) -> dict[ApproverId, ApprovalSlot]:
     ordered = _scarce_first(rules)
@@ -190,7 +196,7 @@ def _match(
     return seated
 
 
-def _fill_seat(
+def _fill_seat[ApproverId: (int, str)](
     seat: ApprovalSlot,
     candidates: Mapping[str, Sequence[ApproverId]],
     seated: dict[ApproverId, ApprovalSlot],
@@ -211,7 +217,7 @@ def _fill_seat(
     return False
 
 
-def _shift_along_path(
+def _shift_along_path[ApproverId: (int, str)](
     person: ApproverId,
     seat: ApprovalSlot,
     moved_from: Mapping[ApproverId, ApprovalSlot],
@@ -226,7 +232,7 @@ def _shift_along_path(
         person = occupants[target]
 
 
-def _get_progress(
+def _get_progress[ApproverId: (int, str)](
     rule: QuorumRule[ApproverId], seated: Mapping[ApproverId, ApprovalSlot]
 ) -> RuleProgress[ApproverId]:
     signed_by = tuple(
@@ -236,14 +242,14 @@ def _get_progress(
     return RuleProgress(rule.name, rule.required, given, rule.required - given, signed_by)
 
 
-def _first_empty_seat(
+def _first_empty_seat[ApproverId: (int, str)](
     rule: QuorumRule[ApproverId], seated: Mapping[ApproverId, ApprovalSlot]
 ) -> ApprovalSlot | None:
     taken = set(seated.values())
     return next((seat for n in range(rule.required) if (seat := (rule.name, n)) not in taken), None)
 
 
-def _tight_rules(
+def _tight_rules[ApproverId: (int, str)](
     rules: Sequence[QuorumRule[ApproverId]],
     seated: Mapping[ApproverId, ApprovalSlot],
     empty: ApprovalSlot,
@@ -261,7 +267,9 @@ def _tight_rules(
     return [rule for rule in rules if rule.name in reached]
 
 
-def _build_shortfall(tight: Sequence[QuorumRule[ApproverId]]) -> QuorumFeasibility:
+def _build_shortfall[ApproverId: (int, str)](
+    tight: Sequence[QuorumRule[ApproverId]],
+) -> QuorumFeasibility:
     needed = sum(rule.required for rule in tight)
     available = len(_all_eligible(tight))
     titles = [f"“{rule.title}”" if rule.title else rule.name for rule in tight]

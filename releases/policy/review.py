@@ -12,7 +12,6 @@ from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TypeAlias
 
 from releases.policy.quorum import (
     Quorum,
@@ -24,7 +23,7 @@ from releases.policy.quorum import (
     solve_quorum,
 )
 
-Rules: TypeAlias = Sequence[QuorumRule[int]]
+type Rules = Sequence[QuorumRule[int]]
 
 
 @dataclass(frozen=True)
@@ -91,10 +90,10 @@ class ReviewProgress:
         """The users who may approve or endorse."""
         return self.substitutes.union(*(rule.eligible for rule in self.rules))
 
-    def with_reviewers(self, people: AbstractSet[int]) -> "ReviewProgress":
+    def with_reviewers(self, people: AbstractSet[int]) -> ReviewProgress:
         return replace(self, reviewers=self.reviewers | people)
 
-    def with_substitutes(self, people: frozenset[int]) -> "ReviewProgress":
+    def with_substitutes(self, people: frozenset[int]) -> ReviewProgress:
         """Admit these users if the members cannot meet the rules without an author, or are one person."""
         if not self.may_need_extra_reviewers or not check_quorum_feasibility(self._approval_rules):
             return self
@@ -104,7 +103,7 @@ class ReviewProgress:
             return replace(self, substitutes=people, understaffed=understaffed)
         return self
 
-    def for_one_approval(self, reviewers: frozenset[int]) -> "ReviewProgress":
+    def for_one_approval(self, reviewers: frozenset[int]) -> ReviewProgress:
         """Return the progress of a decision that one approver of any rule can make."""
         rules = [replace(rule, required=1, eligible=self.everyone) for rule in self.rules[:1]]
         return ReviewProgress(rules, self.endorsers, self.authors, self.needs_two_people, reviewers)

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from common.path_syntax import describe_foreign_syntax
 from releases.policy_names.artifacts import check_artifact, check_environment
@@ -14,8 +14,6 @@ from releases.policy_names.people import NamedPeople
 from releases.policy_names.recent_builds import RecentBuilds
 from releases.policy_names.result import NameCheck, NameChecks
 from releases.policy_names.terms import Term, TermKind, list_terms
-
-KeyT = TypeVar("KeyT")
 
 _SELF_CONTAINED_KINDS: Final = frozenset(
     {
@@ -42,7 +40,7 @@ def check_names(document: Mapping[str, Any], builds: RecentBuilds) -> NameChecks
     return NameChecks(checks)
 
 
-def select_with_mistakes(
+def select_with_mistakes[KeyT](
     documents: Mapping[KeyT, Mapping[str, Any]], builds: RecentBuilds
 ) -> list[KeyT]:
     """Return the keys of the documents with a mistake, in a constant number of queries."""

@@ -33,11 +33,11 @@ class RecentBuilds:
         self._projects = projects.values("pk")
 
     @classmethod
-    def for_project(cls, project_id: int) -> "RecentBuilds":
+    def for_project(cls, project_id: int) -> RecentBuilds:
         return cls(Project.objects.filter(pk=project_id))
 
     @classmethod
-    def for_policy(cls, policy: Policy, user: User) -> "RecentBuilds":
+    def for_policy(cls, policy: Policy, user: User) -> RecentBuilds:
         """Read the visible projects that use the policy, or all visible ones if there is none."""
         visible = Project.objects.visible_to(user)
         if policy.project_id:

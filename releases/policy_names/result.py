@@ -50,7 +50,7 @@ class NameChecks:
         """The rows whose matches say more than their name."""
         return [row for row in self.rows if row.term.kind not in _PLAIN_KINDS]
 
-    def under(self, path: str) -> "NameChecks":
+    def under(self, path: str) -> NameChecks:
         return NameChecks([row for row in self.rows if row.term.path.startswith(f"{path}.")])
 
     def find_new_mistakes(self, earlier: Mapping[str, Any] | None) -> list[NameCheck]:

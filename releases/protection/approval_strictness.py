@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from itertools import combinations, product
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from catalog.models import ArtifactKind
 from releases.models import ChangeKind
@@ -15,7 +15,6 @@ from releases.policy.document.conditions import CONFIGURATION_KIND
 from releases.policy.quorum import QuorumRule, solve_quorum
 from releases.rules.approvals.approval_free import has_approval_free_path
 
-T = TypeVar("T")
 Rules = Sequence[ApprovalRule]
 Terms = frozenset[tuple[str, str]]
 
@@ -147,6 +146,6 @@ def _implies(new: Rules, old: Rules) -> bool:
     return solve_quorum(rules, set(range(len(seats)))).met
 
 
-def _subsets(names: Collection[T]) -> Iterator[set[T]]:
+def _subsets[T](names: Collection[T]) -> Iterator[set[T]]:
     for size in range(len(names) + 1):
         yield from map(set, combinations(names, size))

@@ -50,7 +50,7 @@ class Actor(StrEnum):
     ADMINISTRATOR = "an administrator"
 
 
-CODES: Final[dict[str, "ReasonCode"]] = {}
+CODES: Final[dict[str, ReasonCode]] = {}
 _ERASABLE: Final = ("users", "quote")
 
 
@@ -76,7 +76,7 @@ class ReasonCode(StrEnum):
         """The usual effect. A rule may give a reason another one."""
         raise NotImplementedError  # each subclass in codes/ defines it
 
-    def __call__(self, template: str = "", /, **params: Unpack[ReasonParams]) -> "Reason":
+    def __call__(self, template: str = "", /, **params: Unpack[ReasonParams]) -> Reason:
         """Return a reason. The template defaults to the meaning, and must be a literal.
 
         ``{names}`` shows the first items of a list, and ``{count:plural}`` or ``{count:plural y,ies}``

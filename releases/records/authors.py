@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from django.db.models import QuerySet
 
@@ -23,7 +23,7 @@ from releases.models import ChangeRecord, ChangeRequest, CommitLookup
 from releases.records.authorship import Accounts, Authorship, identify, is_unknown
 from releases.records.independence import get_bot_commits
 
-Commit: TypeAlias = Mapping[str, Any]
+type Commit = Mapping[str, Any]
 
 
 @compiled_query("artifact", "commit_list")

@@ -1,13 +1,13 @@
 """The stored form of who wrote, merged and reviewed a change."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import NotRequired, TypeAlias, TypedDict
+from typing import NotRequired, TypedDict
 
 from catalog.artifacts.author_accounts import IDENTITY_KINDS, IdentityKey, get_identity_keys
 from catalog.models import User
 from releases.contents.parties import Origin, Party
 
-Accounts: TypeAlias = Mapping[IdentityKey, User]
+type Accounts = Mapping[IdentityKey, User]
 
 
 class Decision(TypedDict):

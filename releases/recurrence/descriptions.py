@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import Final
 
 from releases.recurrence.rules import parse_rule_parts
 
@@ -24,7 +24,7 @@ _POSITION_NAMES: Final = {
     "5": "fifth",
     "-1": "last",
 }
-RuleParts: TypeAlias = dict[str, str]
+type RuleParts = dict[str, str]
 
 
 def describe_recurrence(rule: str, first: datetime) -> str:

@@ -225,7 +225,7 @@ def _normalize_until(text: str, first: datetime) -> str:
     try:
         local = datetime.fromisoformat(f"{day}T{time or '235959'}").replace(tzinfo=zone)
         until = local.astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         _reject_rule("UNTIL must be a date, such as 20271231, or a time, such as 20271231T230000Z.")
     if until < first:
         _reject_rule("UNTIL must not be before the start.")
@@ -246,7 +246,7 @@ def _check_first_occurrence(parts: Mapping[str, str], first: datetime) -> None:
     try:
         rule = rrulestr(endless, dtstart=first.replace(year=first.year + year_shift))
         first_match = next(iter(rule), None)
-    except (ValueError, OverflowError, IndexError, KeyError, TypeError):
+    except ValueError, OverflowError, IndexError, KeyError, TypeError:
         _reject_rule("Enter a valid RFC 5545 recurrence rule, such as FREQ=WEEKLY;BYDAY=FR.")
     if first_match is None:
         _reject_rule("The rule does not match any date.")

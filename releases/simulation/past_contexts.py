@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from functools import cache, partial
 from itertools import chain, product
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from django.db.models import Case, F, OuterRef, Q, Subquery, Value, When
 from django.db.models.functions import Coalesce
@@ -41,8 +41,6 @@ from releases.models.evidence import is_about_content
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.document import Policy
 from releases.states import ChangeRequestState
-
-T = TypeVar("T")
 
 _ITEM_FIELDS: Final = (
     "artifact_version__file_name", "artifact_version__commit", "artifact_version__authors_since",
@@ -154,7 +152,7 @@ def _load_paths(
     )
 
 
-def _group(pairs: Iterable[tuple[int, T]]) -> dict[int, list[T]]:
+def _group[T](pairs: Iterable[tuple[int, T]]) -> dict[int, list[T]]:
     groups = defaultdict(list)
     for key, value in pairs:
         groups[key].append(value)

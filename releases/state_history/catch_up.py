@@ -4,15 +4,13 @@ The query that reads the history also checks whether it is behind, so the check 
 """
 
 from collections.abc import Callable, Iterable
-from typing import Final, TypeVar
+from typing import Final
 
 from django.db import connection
 from django.db.models import BooleanField, Func
 
 from catalog.models import Environment
 from releases.hooks import RECORD_HISTORY
-
-Row = TypeVar("Row")
 
 
 def build_is_behind_sql(environment: str) -> str:
@@ -40,7 +38,7 @@ IS_BEHIND: Final = Func(
 """The same, for a queryset of environments."""
 
 
-def read_current(
+def read_current[Row](
     load: Callable[[], list[Row]], get_status: Callable[[Row], tuple[int, bool]]
 ) -> list[Row]:
     """Return the rows, and load them again if a history had to catch up.

@@ -146,7 +146,7 @@ def get_requested_date(request: HttpRequest) -> date | None:
     return on if date(2000, 1, 1) <= on < date(2200, 1, 1) else None
 
 
-def _annotate_projects(projects: "QuerySet[Project]", access: "CalendarAccess") -> list[Any]:
+def _annotate_projects(projects: QuerySet[Project], access: CalendarAccess) -> list[Any]:
     """Return the projects annotated with their teams and calendar permission, in one query."""
     teams = Team.objects.filter(memberships__project=OuterRef("pk"), memberships__ended_at=None)
     choices = teams.order_by().distinct().values(choice=JSONObject(id="pk", name="name"))

@@ -387,7 +387,7 @@ class ModelCardsPage(Page):
             "older_url": self._build_page_url(page.next_page_number()) if page.has_next() else "",
         }
 
-    def _filter_cards(self, filters: dict[str, Any]) -> "QuerySet[ModelCard]":
+    def _filter_cards(self, filters: dict[str, Any]) -> QuerySet[ModelCard]:
         rows = ModelCard.objects.visible_to(self.caller)
         if filters.get("state") == NO_CARD_FILTER_VALUE:
             return rows.none()
@@ -423,7 +423,7 @@ class ModelCardsPage(Page):
             for version, card in zip(versions, cards, strict=True)
         ]
 
-    def _get_versions_without_card(self, filters: dict[str, Any]) -> "QuerySet[ArtifactVersion]":
+    def _get_versions_without_card(self, filters: dict[str, Any]) -> QuerySet[ArtifactVersion]:
         """Return each model's latest and deployed versions that have no card."""
         newer = ArtifactVersion.objects.filter(artifact=OuterRef("artifact"), pk__gt=OuterRef("pk"))
         rows = ArtifactVersion.objects.visible_to(self.caller).filter(

@@ -55,8 +55,8 @@ class ChangeRequestsPage(ProjectPage):
 
 
 def _filter_requests(
-    requests: "QuerySet[ChangeRequest]", filters: dict[str, str]
-) -> "QuerySet[ChangeRequest]":
+    requests: QuerySet[ChangeRequest], filters: dict[str, str]
+) -> QuerySet[ChangeRequest]:
     state = filters.get("state")
     conditions = {
         "state__in": ACTIVE_STATES if state == "open" else state and [state],

@@ -38,7 +38,7 @@ def get_change_sorting(request: HttpRequest) -> Sorting:
 
 
 def build_change_table(
-    request: HttpRequest, requests: "QuerySet[ChangeRequest]", filters: Mapping[str, str]
+    request: HttpRequest, requests: QuerySet[ChangeRequest], filters: Mapping[str, str]
 ) -> dict[str, Any]:
     """Return the context of ``releases/change_table.html``.
 

@@ -284,7 +284,7 @@ def _parse_document(form: forms.Form) -> Any:
         return form.cleaned_data["document"]
     try:
         return json.loads(str(form["document"].value() or ""))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

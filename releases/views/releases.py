@@ -147,7 +147,7 @@ class ReleasePage(ProjectPage):
         }
 
 
-def _get_items(release: Release) -> "QuerySet[Any]":
+def _get_items(release: Release) -> QuerySet[Any]:
     return release.items.select_related("artifact_version__artifact").order_by(
         "artifact_version__artifact__name"
     )

@@ -35,7 +35,7 @@ def score_vector(vector: str) -> float | None:
     metrics = dict(part.partition(":")[::2] for part in vector.split("/"))
     try:
         return {"3.0": _score_v3, "3.1": _score_v3, "4.0": _score_v4}[metrics["CVSS"]](metrics)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return None
 
 

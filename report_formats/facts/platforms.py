@@ -7,9 +7,9 @@ Formats reveal different attributes, so a platform is a set of `attribute:value`
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable
-from typing import Final, TypeAlias
+from typing import Final
 
-Platform: TypeAlias = frozenset[str]
+type Platform = frozenset[str]
 
 _SPELLINGS: Final = {
     "os:linux": "linux|ubuntu",

@@ -107,7 +107,7 @@ class GreatExpectationsParser(Kind):
             raise EvidenceRejected(f"The result has more than {MAX_EXPECTATIONS} expectations.")
         declared = sum(_get_declared_count(suite) for suite in suites)
         reported_success = bool(document["success"])
-        facts = _build_facts(expectations) | {
+        facts: dict[str, Json] = _build_facts(expectations) | {
             "form": form,
             "declared": declared,
             "success": reported_success,
@@ -132,7 +132,7 @@ class GreatExpectationsParser(Kind):
                 column = columns.setdefault(name, {"held": 0, "failed": 0})
                 for label, number in as_mapping(column_counts).items():
                     column[label] += number if isinstance(number, int) else 0
-        facts = sum_facts(reports, (*_COUNT_FACTS, "declared")) | {
+        facts: dict[str, Json] = sum_facts(reports, (*_COUNT_FACTS, "declared")) | {
             "columns": columns,
             "failures": failures[:MAX_LISTED_FAILURES],
             "form": ", ".join(sorted({str(report.facts["form"]) for report in reports})),

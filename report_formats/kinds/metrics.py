@@ -1,7 +1,7 @@
 """Parser for `gatehouse.metrics/v1`: a JSON object of named numbers, strings and booleans."""
 
 from collections.abc import Mapping
-from typing import BinaryIO, Final, TypeAlias
+from typing import BinaryIO, Final
 
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
@@ -14,7 +14,7 @@ from report_formats.port import Facts, Parsed
 from report_formats.readers.coverage.detection import COVERAGE_KIND_HINT, is_coverage_report
 from report_formats.sniffing import ReportPreview
 
-_Facts: TypeAlias = dict[str, Json]
+type _Facts = dict[str, Json]
 REPORT_SCHEMA_ID: Final = "gatehouse.metrics/v1"
 MAX_REPORT_BYTES: Final = 1024 * 1024
 MAX_DEPTH: Final = 5

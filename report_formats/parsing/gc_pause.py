@@ -7,13 +7,9 @@ half of the time and frees nothing.
 import gc
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec, TypeVar
-
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 
 
-def without_garbage_collection(function: Callable[_P, _T]) -> Callable[_P, _T]:
+def without_garbage_collection[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     """Disable garbage collection while the decorated function runs.
 
     This affects the whole process. If two threads are parsing, collection resumes when the first
@@ -21,7 +17,7 @@ def without_garbage_collection(function: Callable[_P, _T]) -> Callable[_P, _T]:
     """
 
     @wraps(function)
-    def wrapper(*args: _P.args, **kwargs: _P.kwargs) -> _T:
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> T:
         gc.disable()
         try:
             return function(*args, **kwargs)

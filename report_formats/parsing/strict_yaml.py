@@ -5,14 +5,14 @@ converted to another type. Without anchors, the result cannot be larger than the
 """
 
 from dataclasses import dataclass, field
-from typing import BinaryIO, Final, TypeAlias
+from typing import BinaryIO, Final
 
 import yaml
 
 from report_formats.errors import EvidenceRejected
 from report_formats.parsing.bounded_read import read_text, truncate_line
 
-YamlNode: TypeAlias = "str | list[YamlNode] | dict[str, YamlNode]"
+type YamlNode = str | list[YamlNode] | dict[str, YamlNode]
 MAX_DEPTH: Final = 20
 MAX_NODES: Final = 100_000
 _LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
@@ -55,7 +55,7 @@ def parse_yaml_documents(
 class _OpenCollection:
     """A mapping or list that is being parsed. ``key`` is the key whose value comes next."""
 
-    node: "list[YamlNode] | dict[str, YamlNode]"
+    node: list[YamlNode] | dict[str, YamlNode]
     key: str | None = None
 
 

@@ -81,7 +81,7 @@ def feed_xml(
         raise EvidenceRejected(
             f"The report declares {declaration}; {_FORBIDDEN_MESSAGE}."
         ) from None
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         # Expat passes unknown encodings to Python's codecs, which raise one of these.
         raise EvidenceRejected(_UNKNOWN_ENCODING_MESSAGE) from None
 

@@ -21,14 +21,14 @@ class Element:
 
     name: str
     attributes: Mapping[str, str] = field(default_factory=dict)
-    children: list["Element"] = field(default_factory=list)
+    children: list[Element] = field(default_factory=list)
     text: str = ""
     namespace: str = ""
 
-    def iter_children(self, name: str) -> Iterator["Element"]:
+    def iter_children(self, name: str) -> Iterator[Element]:
         return (child for child in self.children if child.name == name)
 
-    def first(self, *path: str) -> "Element":
+    def first(self, *path: str) -> Element:
         """Return the first element at a path of names, or an empty element if there is none."""
         element = self
         for name in path:

@@ -2,7 +2,7 @@
 
 import base64
 import binascii
-from typing import Final, TypeAlias
+from typing import Final
 
 from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes
@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
 from report_formats.signatures.errors import SignatureVerificationError
 
-PublicKey: TypeAlias = PublicKeyTypes
+type PublicKey = PublicKeyTypes
 _MIN_RSA_BITS: Final = 2048
 _HASH_BY_CURVE_SIZE: Final = {256: hashes.SHA256(), 384: hashes.SHA384(), 521: hashes.SHA512()}
 
@@ -23,7 +23,7 @@ def decode_base64(text: str) -> bytes:
     text = text.replace("-", "+").replace("_", "/")
     try:
         return base64.b64decode(text + "=" * (-len(text) % 4), validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         raise SignatureVerificationError("Part of the signature is not valid base64.") from None
 
 
@@ -41,7 +41,7 @@ def load_public_key(pem: str) -> PublicKey:
     """
     try:
         key = load_pem_public_key(pem.encode())
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         raise SignatureVerificationError(
             "This is not a PEM public key. Expected text that starts with BEGIN PUBLIC KEY, like cosign.pub."
         ) from None

@@ -44,7 +44,7 @@ class DeploymentScenario(ProjectScenario):
     default_policy = NO_APPROVALS_POLICY
 
     @classmethod
-    def make(cls) -> "DeploymentScenario":
+    def make(cls) -> DeploymentScenario:
         project = factories.staffed_project("payments")
         scenario = cls.for_project(project)
         scenario.policy("nobody-signs")

@@ -60,7 +60,7 @@ class Company:
         except KeyError:
             raise AttributeError(name) from None
 
-    def set_up(self) -> "Company":
+    def set_up(self) -> Company:
         """Create the users, project, environments, targets and policies over HTTP."""
         self.callers["admin"] = ApiClient(self.server, factories.token(factories.admin()))
         admin = self.admin

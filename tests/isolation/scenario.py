@@ -148,7 +148,7 @@ class Scenario:
     neighbor: World
 
     @classmethod
-    def create_projects(cls) -> "Scenario":
+    def create_projects(cls) -> Scenario:
         admin = factories.admin()
         project = create_project(
             slug=HIDDEN, name=f"{MARKER} name", description=TEXT, risk_tier="high", by=admin

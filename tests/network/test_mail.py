@@ -50,7 +50,9 @@ def mailbox(proxy, ca, site, settings):
         200,
         {"access_token": f"token-{len(site.requests)}", "expires_in": 3600},
     )
-    handler.options = use_mail_server(settings, host="mail.test", username="gatehouse", use_ssl=True)
+    handler.options = use_mail_server(
+        settings, host="mail.test", username="gatehouse", use_ssl=True
+    )
     settings.EMAIL_OAUTH_TOKEN_URL = f"{site.url}/token"
     settings.EMAIL_OAUTH_CLIENT_ID, settings.EMAIL_OAUTH_CLIENT_SECRET = "client", "hidden"
     handler.starttls_port = controller.port

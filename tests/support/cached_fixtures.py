@@ -94,7 +94,7 @@ class Saved:
     def snapshot(self) -> str:
         return " ".join(f"{factory.__module__}.{factory.__qualname__}" for factory in self.chain)
 
-    def extend(self, factory: Callable) -> "Saved":
+    def extend(self, factory: Callable) -> Saved:
         results = copy.deepcopy(self.results)
         arguments = {name: results.get(name) for name in inspect.signature(factory).parameters}
         created_at = self.created_at if self.chain else time.monotonic()

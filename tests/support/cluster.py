@@ -27,7 +27,7 @@ class SandboxProcess:
     @classmethod
     def start(
         cls, log: Path, port: int = 0, *arguments: str, module: str = "devkit.sandbox_cluster"
-    ) -> "SandboxProcess":
+    ) -> SandboxProcess:
         command = [sys.executable, "-m", module, "--port", str(port), *arguments]
         with log.open("ab") as log_file:
             process = subprocess.Popen(
@@ -60,7 +60,7 @@ class ForkedSandbox(SandboxProcess):
     """A new cluster, forked from a process that has loaded its modules, which is most of a start."""
 
     @classmethod
-    def start(cls, log: Path, state: Path | None = None) -> "ForkedSandbox":
+    def start(cls, log: Path, state: Path | None = None) -> ForkedSandbox:
         """The cluster loads its objects from ``state`` if it exists. ``stop()`` saves them there."""
         context = multiprocessing.get_context("forkserver")
         context.set_forkserver_preload([__name__, "devkit.sandbox_cluster.server"])

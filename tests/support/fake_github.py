@@ -194,7 +194,9 @@ class FakeGitHub:
     def _check_jwt(self, token):
         # "Generating a JSON Web Token (JWT) for a GitHub App": RS256, at most ten minutes.
         try:
-            claims = jwt.decode(token, jwt.Key.load(get_private_key()[1], "RS256"), issuer=str(APP_ID))
+            claims = jwt.decode(
+                token, jwt.Key.load(get_private_key()[1], "RS256"), issuer=str(APP_ID)
+            )
         except jwt.PyJWTError as error:
             raise Rejected(401, "A JSON web token could not be decoded") from error
         if claims["exp"] > timezone.now().timestamp() + 600:

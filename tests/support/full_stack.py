@@ -61,7 +61,7 @@ class FullStack:
     """The length of each process's log when the process was started."""
 
     @classmethod
-    def create(cls) -> "FullStack":
+    def create(cls) -> FullStack:
         """Create the directories and start only the watcher. `close()` stops all processes."""
         home = Path(tempfile.mkdtemp(prefix="gatehouse-stack-"))
         (home / "pids").mkdir()
@@ -135,11 +135,11 @@ class FullStack:
         return shared | overrides
 
     @cached_property
-    def rows(self) -> "Rows":
+    def rows(self) -> Rows:
         return Rows(self)
 
     @property
-    def broker(self) -> "redis.Redis":
+    def broker(self) -> redis.Redis:
         return redis.Redis.from_url(self.valkey.url(0), socket_timeout=5)
 
     def log(self, name: str) -> str:
@@ -339,7 +339,7 @@ class Rows:
             )
 
 
-def _pings(client: "redis.Redis") -> bool:
+def _pings(client: redis.Redis) -> bool:
     try:
         return bool(client.ping())
     except redis.RedisError:

@@ -50,7 +50,7 @@ class Gitea:
     run: Callable[..., str]
     """Runs a command of the gitea program."""
 
-    def create_user(self, name: str) -> "Gitea":
+    def create_user(self, name: str) -> Gitea:
         """Create a user with the address NAME@example.com, and return their client."""
         user = [f"--username={name}", f"--email={name}@example.com", "--random-password"]
         output = self.run(

@@ -49,13 +49,13 @@ class Node:
     home: Path
     secrets: dict[str, dict[str, str]]
     """The data of each Secret and ConfigMap."""
-    pods: list["Pod"] = field(default_factory=list)
+    pods: list[Pod] = field(default_factory=list)
 
     @cached_property
     def static_root(self) -> Path:
         return collect_static_files(self.home / "static")
 
-    def start(self, name: str, spec: dict) -> "Pod":
+    def start(self, name: str, spec: dict) -> Pod:
         pod = Pod(self, f"{name}-{len(self.pods)}", spec)
         self.pods.append(pod)
         return pod

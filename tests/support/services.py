@@ -26,7 +26,7 @@ class Services:
     watcher: subprocess.Popen
 
     @classmethod
-    def start(cls) -> "Services":
+    def start(cls) -> Services:
         home = Path(tempfile.mkdtemp(prefix="gatehouse-tests-"))
         identity = postgres_identity()
         postgres = PostgresServer(

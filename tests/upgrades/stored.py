@@ -41,7 +41,7 @@ class Snapshot:
     home: Path
 
     @classmethod
-    def restore(cls, version: str, home: Path) -> "Snapshot":
+    def restore(cls, version: str, home: Path) -> Snapshot:
         """Restore the stored database dump and files of a version."""
         with tarfile.open(HERE / version / FILES) as archive:
             archive.extractall(home, filter="data")
@@ -57,7 +57,7 @@ class Snapshot:
         )  # fmt: skip
         return stored
 
-    def copy(self, database: str) -> "Snapshot":
+    def copy(self, database: str) -> Snapshot:
         """Copy the rows to a new database."""
         statement = sql.SQL("CREATE DATABASE {} TEMPLATE {} OWNER gatehouse_owner")
         with server().superuser() as superuser:

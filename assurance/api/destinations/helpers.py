@@ -1,7 +1,7 @@
 """Permission checks, lookups and error mapping shared by the destination endpoints."""
 
 from collections.abc import Callable, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from rest_framework import serializers
 from rest_framework.exceptions import APIException, NotFound, PermissionDenied, ValidationError
@@ -13,8 +13,6 @@ from audit.streaming.errors import StreamingError, StreamingInvalidState, Stream
 from audit.streaming.lag import get_streaming_lags
 from audit.streaming.models import Destination
 from catalog.access.audit_log_readers import get_audit_scope
-
-T = TypeVar("T")
 
 ADMIN_SCOPE: Final = {"x-scope": "admin"}
 
@@ -60,7 +58,7 @@ def validate_payload(
     return dict(values)
 
 
-def run_streaming_action(action: Callable[[], T]) -> T:
+def run_streaming_action[T](action: Callable[[], T]) -> T:
     try:
         return action()
     except StreamingPermissionDenied as error:

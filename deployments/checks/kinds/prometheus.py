@@ -85,7 +85,7 @@ def _evaluate(
     try:
         document = orjson.loads(response.content)
         values = list(_parse_values(document["data"]))
-    except (InvalidOperation, KeyError, TypeError, ValueError, IndexError):
+    except InvalidOperation, KeyError, TypeError, ValueError, IndexError:
         return ProbeResult(
             ProbeOutcome.INCONCLUSIVE,
             f"Prometheus returned HTTP {response.status}: {redacted[:200]}",

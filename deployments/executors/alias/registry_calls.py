@@ -136,7 +136,7 @@ def check_source(version: ModelVersion) -> None:
             client.files(VersionLocation(version.model.name, version.number, version.download_uri))
         except NoModelAtSource:
             raise
-        except (RegistryRejected, RegistryServerError):
+        except RegistryRejected, RegistryServerError:
             return  # clients may be able to read files that the server cannot
 
 

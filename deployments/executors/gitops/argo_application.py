@@ -188,7 +188,7 @@ def _update(parameters: Sequence[Any], values: Values) -> Iterator[Any]:
         try:
             for step in parse_path(get_text(parameter, "name")):
                 value = value[step]
-        except (LookupError, TypeError):
+        except LookupError, TypeError:
             continue
         text = value if isinstance(value, str) else json.dumps(value)
         changed = parameter | {"value": text}

@@ -41,7 +41,7 @@ Side = Literal["before", "after"]
 @contextmanager
 def open_change(
     change_request: ChangeRequest, config: Config, work: Work | None = None
-) -> Iterator["Change"]:
+) -> Iterator[Change]:
     """Yield the change with an empty clone. Slow Git commands renew the lease of ``work``."""
 
     def renew_lease() -> None:
@@ -186,7 +186,7 @@ class Change:
         """Return whether a commit, as it is, renders one side of the approved diff."""
         try:
             manifests = self.open(self.clone.fetch_commit(commit)).objects
-        except (RenderError, PermanentError):
+        except RenderError, PermanentError:
             return False
         return matches_approved(self.request, self.config.target, manifests, side)
 

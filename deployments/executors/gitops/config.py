@@ -191,7 +191,7 @@ class Config:
     reconciler_name: str
 
     @classmethod
-    def of(cls, target: Target) -> "Config":
+    def of(cls, target: Target) -> Config:
         values = {option.name: option.of(target) for option in FIELDS}
         path = posixpath.normpath(values["manifest_path"])
         return cls(

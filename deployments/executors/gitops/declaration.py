@@ -77,7 +77,7 @@ class Declaration(ABC):
     def without_values(self) -> Manifest:
         """Return a copy of the object without the fields that hold values."""
 
-    def inherit(self, built: "Declaration") -> Manifest:
+    def inherit(self, built: Declaration) -> Manifest:
         """Return this patch with the values of the base that it would replace, not merge with."""
         return self.manifest
 

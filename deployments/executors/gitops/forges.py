@@ -128,7 +128,7 @@ class Forge:
             commits = (pull.head, pull.head if pull.merged_as == "" else pull.merged_as)
             if all(map(_COMMIT.fullmatch, commits)) and re.match(r"https?://", pull.url):
                 return pull
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             pass
         raise TransientError(f"{self.title} returned an incomplete pull request.")
 

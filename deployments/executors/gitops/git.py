@@ -75,7 +75,7 @@ class Tree:
 
 
 @contextmanager
-def open_clone(remote: Remote, heartbeat: Callable[[], None] = lambda: None) -> Iterator["Clone"]:
+def open_clone(remote: Remote, heartbeat: Callable[[], None] = lambda: None) -> Iterator[Clone]:
     """Yield an empty clone. ``heartbeat`` is called every second while a command runs."""
     with tempfile.TemporaryDirectory(prefix="gatehouse-git-") as directory:
         yield Clone(remote, Path(directory), heartbeat)
@@ -86,7 +86,7 @@ def require_git() -> None:
     """Raise ``PermanentError`` unless a supported version of Git is installed."""
     try:
         output = subprocess.check_output(["git", "version"], text=True)  # noqa: S607 -- from PATH
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         output = ""
     if tuple(map(int, re.findall(r"\d+", output)[:2])) < MIN_VERSION:
         raise PermanentError(
@@ -225,7 +225,7 @@ class Clone:
 
     def _check(
         self, *arguments: str, stdin: bytes = b"", config: Mapping[str, str] | None = None
-    ) -> "_Result":
+    ) -> _Result:
         result = self._run(*arguments, stdin=stdin, config=config)
         if result.status:
             raise PermanentError(f"git {arguments[0]} failed: {result.errors[-500:]}")
@@ -233,7 +233,7 @@ class Clone:
 
     def _run(
         self, *arguments: str, stdin: bytes = b"", config: Mapping[str, str] | None = None
-    ) -> "_Result":
+    ) -> _Result:
         require_git()
         if arguments[0] != "init" and not (self._directory / "HEAD").exists():
             self._check("init", "--quiet", "--bare", "--template=")
@@ -305,7 +305,7 @@ def _run_git(
         return _Result(process.returncode, output.read(), message)
 
 
-def _has_finished(process: "subprocess.Popen[bytes]") -> bool:
+def _has_finished(process: subprocess.Popen[bytes]) -> bool:
     with suppress(subprocess.TimeoutExpired):
         process.wait(timeout=1)
     return process.returncode is not None

@@ -32,7 +32,7 @@ def find_value_edits(
         if commits := _find_commits(deployment):
             try:
                 yield read_values(commits[0]), read_values(commits[1])
-            except (PermanentError, RenderError):
+            except PermanentError, RenderError:
                 # The history was rewritten or the file has moved, which must not block recovery.
                 previous = find_previous_values(deployment.change_request)
                 if previous and previous.content:
@@ -46,7 +46,8 @@ def undo_values(before: Any, after: Any, current: Any) -> Any:
         return yaml_editor.undo(*versions)
     if current is MISSING:
         return MISSING
-    old, new = ({} if item is MISSING else item for item in (before, after))
+    old: dict[Any, Any] = {} if before is MISSING else before
+    new: dict[Any, Any] = {} if after is MISSING else after
     merged = {
         key: undo_values(*(item.get(key, MISSING) for item in (old, new, current)))
         for key in {**current, **old}

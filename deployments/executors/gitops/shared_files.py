@@ -55,7 +55,7 @@ class BranchScan:
                 return replace(usage, is_unknown=True)
             is_same = (commit, paths) == (usage.commit, usage.reconciler_paths)
             reads = usage.reads if is_same else find_reads(layout, paths or [])
-        except (PermanentError, RenderError):
+        except PermanentError, RenderError:
             return replace(usage, is_unknown=True)
         return replace(usage, reads=reads, commit=commit, reconciler_paths=paths, is_unknown=False)
 
@@ -113,7 +113,7 @@ def require_reviewed_files(
     for reader in (target, *protected):
         try:
             usage = scan.read(reader)
-        except (PermanentError, TransientError):
+        except PermanentError, TransientError:
             usage = replace(get_usage(reader), is_unknown=True)
         record_usage(reader, usage, [target, *neighbors])
     for other in protected:

@@ -119,7 +119,7 @@ def wait_for_sync(work: Work, step: DeploymentStep, change: Change, commit: str,
 
 
 def _describe_obstacle(
-    config: Config, state: SyncState, revisions: "_Revisions", matched: str
+    config: Config, state: SyncState, revisions: _Revisions, matched: str
 ) -> str:
     """Return what keeps the reconciler from applying the commit, if anything does."""
     if matched:
@@ -141,7 +141,7 @@ def _is_syncing(state: SyncState) -> bool:
     return bool(state.running.commits or state.progress)
 
 
-def _describe_progress(config: Config, state: SyncState, revisions: "_Revisions") -> str:
+def _describe_progress(config: Config, state: SyncState, revisions: _Revisions) -> str:
     """Return a colon and the running sync's message, if it is known to be the target's own."""
     if state.progress and (revisions.is_own or deploys_to_target(config, state)):
         return f": {printable(state.progress, _MAX_MESSAGE_LENGTH).rstrip('.')}"

@@ -74,7 +74,7 @@ def read_installed_values(target: Target) -> Values:
     try:
         current = HelmRelease(target).read_history().current
         return merge_values(current.default_values, current.values) if current else {}
-    except (ClusterError, PermanentError, RenderError):  # the import reports the cause
+    except ClusterError, PermanentError, RenderError:  # the import reports the cause
         return {}
 
 

@@ -37,7 +37,7 @@ class WorkloadDeployer(Protocol):
     def artifacts(self) -> list[str]:
         """The names of the artifacts that it runs."""
 
-    def with_forced_ownership(self) -> "WorkloadDeployer":
+    def with_forced_ownership(self) -> WorkloadDeployer:
         """Return a copy that overrides other field managers."""
 
     def read_state(self, cluster: ServingCluster) -> PreviousState:

@@ -33,7 +33,7 @@ class Attribution:
     known_drift: frozenset[tuple[str, FieldChange]]
 
     @classmethod
-    def load(cls, target: Target, after: int | None) -> "Attribution":
+    def load(cls, target: Target, after: int | None) -> Attribution:
         """Read the deployments after the given one. Runs two queries."""
         periods = Deployment.objects.filter(
             environment=target.environment_id,

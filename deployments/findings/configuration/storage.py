@@ -34,7 +34,7 @@ class BaselineContent:
         return encrypt_secret(document.decode(), context=ENCRYPTION_CONTEXT)
 
     @classmethod
-    def decrypt(cls, stored: str) -> "BaselineContent | None":
+    def decrypt(cls, stored: str) -> BaselineContent | None:
         """Return None if no configured key decrypts the content."""
         try:
             document = orjson.loads(decrypt_secret(stored, context=ENCRYPTION_CONTEXT))
@@ -58,6 +58,6 @@ def load_diff(finding: Finding) -> list[FieldChange]:
     """Return the finding's changed fields. Empty if it has none, or no configured key decrypts them."""
     try:
         document = decrypt_secret(finding.diff.content, context=ENCRYPTION_CONTEXT)
-    except (FindingDiff.DoesNotExist, SecretUnreadable):
+    except FindingDiff.DoesNotExist, SecretUnreadable:
         return []
     return [FieldChange(*row) for row in orjson.loads(document)]

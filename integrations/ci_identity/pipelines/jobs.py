@@ -67,7 +67,7 @@ class Job(NamedTuple):
         """The scripts for a system in which signing in is a step of its own, between them."""
         return [_join(commands) for commands in (self.commands, self.deploy) if commands]
 
-    def split(self) -> list["Job"]:
+    def split(self) -> list[Job]:
         """Wait in a job of its own, so that a job's time limit cannot cut the deployment short."""
         if not self.environment:
             return [self]

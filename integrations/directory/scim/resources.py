@@ -45,7 +45,7 @@ class Member(scim.ComplexAttribute):
     """A user in a group. Groups cannot be nested."""
 
     value: Annotated[str | None, scim.Mutability.immutable, scim.CaseExact.true] = None
-    ref: Annotated[scim.Reference["User"] | None, scim.Mutability.immutable] = Field(
+    ref: Annotated[scim.Reference[User] | None, scim.Mutability.immutable] = Field(
         None, serialization_alias="$ref", validation_alias="$ref"
     )
 

@@ -89,7 +89,7 @@ def _parse_object(body: bytes) -> dict[str, Any]:
     """Return the JSON object with lowercase keys. The library reports malformed bodies."""
     try:
         document = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     return {k.lower(): v for k, v in document.items()} if isinstance(document, dict) else {}
 

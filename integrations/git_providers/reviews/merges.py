@@ -113,7 +113,7 @@ class MergeFinder:
             return (
                 set() if merges and self._changes.find_merge_edits(originals, reviewed) else merges
             )
-        except (IncompleteData, ResourceNotFound):
+        except IncompleteData, ResourceNotFound:
             return set()
 
     def _find_rebased(

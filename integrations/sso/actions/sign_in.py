@@ -195,7 +195,7 @@ def sync_email(provider: IdentityProvider, person: User, email: str) -> bool:
             add_identity(person, kind=IdentityKind.EMAIL, value=email, by=system_user)
         else:
             update_user(person, email=email, by=system_user)
-    except (InvalidInput, AlreadyExists):
+    except InvalidInput, AlreadyExists:
         with transaction.atomic(durable=True):
             record(
                 SsoEvent.EMAIL_REJECTED,

@@ -48,7 +48,8 @@ def _sync_entry(entry: Mapping[str, Any], row: IdentityProvider | None) -> None:
     kept = {name: getattr(row, name) for name in EXCEPTION_FIELDS} if row else {}
     wanted = IdentityProvider(**kept | fields)
     check_provider(wanted)
-    values = {name: getattr(wanted, name) for name in ALL_FIELDS} | {"from_settings": True}
+    values = {name: getattr(wanted, name) for name in ALL_FIELDS}
+    values["from_settings"] = True
     if row is None:
         with suppress(AlreadyExists):  # another process was faster
             create_provider(**values, by=get_system_user())

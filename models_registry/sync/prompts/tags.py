@@ -35,6 +35,6 @@ def _parse_json(text: str, expected: type) -> Any:
     try:
         value = json.loads(text)
         serialize_definition(ArtifactKind.PROMPT, {"value": value})
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return value if isinstance(value, expected) else text

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Final, Self, TypeAlias
+from typing import Any, Final, Self
 
 from django.db.models import QuerySet
 from django.utils import timezone
@@ -35,7 +35,7 @@ from releases.errors import SelfApproval
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Ineligibility
 
-IssuerFinder: TypeAlias = Callable[[Iterable[int]], Mapping[int, int]]
+type IssuerFinder = Callable[[Iterable[int]], Mapping[int, int]]
 
 _REQUESTED: Final = InvolvementDetail("requested this change", Ineligibility.REQUESTER)
 _CAUSED: Final = InvolvementDetail("caused this automatic request", Ineligibility.REQUESTER)
@@ -88,7 +88,7 @@ class ChangeInvolvement(Involvement):
         reviewers = self.cross_reviewers.union(added if cross_review else ())
         return replace(self, direct={**self.direct, **added}, cross_reviewers=reviewers)
 
-    def with_uploaders(self, people: Iterable[int]) -> "ChangeInvolvement":
+    def with_uploaders(self, people: Iterable[int]) -> ChangeInvolvement:
         """Return a copy that includes these uploaders of manual evidence."""
         return self.including(people, _UPLOADED)
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import chain
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from django.db.models import Exists, Max, OuterRef, Q, QuerySet, prefetch_related_objects
 
@@ -18,7 +18,7 @@ RESTRICTION_NOTICE_PERIOD: Final = timedelta(days=3)
 """Approvers see the restrictions that were lifted since this long before the request."""
 
 
-SettlementTimes: TypeAlias = dict[str | int | None, datetime]
+type SettlementTimes = dict[str | int | None, datetime]
 """When a digest was last deployed to the environment, or an artifact ID last with an approval."""
 
 

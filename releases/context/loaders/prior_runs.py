@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from functools import reduce
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from django.db.models import Case, Q, QuerySet, When
 
@@ -22,7 +22,7 @@ from releases.states import ChangeRequestState
 if TYPE_CHECKING:
     from releases.context.change import ChangeContext
 
-TimeSpan: TypeAlias = tuple[datetime, datetime]
+type TimeSpan = tuple[datetime, datetime]
 
 
 class PriorRun(NamedTuple):

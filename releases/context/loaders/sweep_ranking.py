@@ -35,7 +35,7 @@ class RankedVersion(NamedTuple):
     score: MetricMeasurement | None
     shown: MetricMeasurement | None
 
-    def is_better_than(self, other: "RankedVersion") -> bool:
+    def is_better_than(self, other: RankedVersion) -> bool:
         """Being newer is not enough to replace a request."""
         if self.floor != other.floor:
             return self.floor < other.floor

@@ -3,7 +3,7 @@
 import copy
 from collections.abc import Iterable
 from contextlib import suppress
-from typing import Any, TypeAlias
+from typing import Any
 
 from django import forms
 
@@ -13,7 +13,7 @@ from releases.policy_names.checks import check_names
 from releases.policy_names.recent_builds import RecentBuilds
 from releases.policy_names.result import NameChecks
 
-Path: TypeAlias = tuple[str | int, ...]
+type Path = tuple[str | int, ...]
 
 
 def build_checkboxes(

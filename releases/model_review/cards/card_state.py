@@ -3,7 +3,6 @@
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TypeAlias
 
 from django.db.models import F
 
@@ -33,7 +32,7 @@ class ModelCardState:
     actor: Actor
 
 
-ModelCardStateMap: TypeAlias = Mapping[int, ModelCardState]
+type ModelCardStateMap = Mapping[int, ModelCardState]
 """Keyed by artifact version ID."""
 
 

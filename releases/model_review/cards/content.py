@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from urllib.parse import urlsplit
 
 from catalog.errors import InvalidInput
@@ -20,9 +20,9 @@ from releases.model_review.cards.fields import (
     CardFieldType,
 )
 
-CardTableRow: TypeAlias = dict[str, str]
-CardFieldValue: TypeAlias = str | list[str] | list[CardTableRow]
-CardContent: TypeAlias = dict[str, CardFieldValue]
+type CardTableRow = dict[str, str]
+type CardFieldValue = str | list[str] | list[CardTableRow]
+type CardContent = dict[str, CardFieldValue]
 """Values by field name. Empty fields are omitted."""
 
 OWNER_TITLE: Final = "Owner"

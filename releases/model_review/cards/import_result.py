@@ -71,7 +71,7 @@ class ParsedCard:
             self.skipped.append(SkippedValue("…", "More values were skipped."))
 
     def add_metrics(
-        self, reader: "DocumentReader", path: tuple[str, ...], *, interval: tuple[str, str, str]
+        self, reader: DocumentReader, path: tuple[str, ...], *, interval: tuple[str, str, str]
     ) -> None:
         """Import the list of metrics at the path.
 

@@ -33,7 +33,7 @@ def get_card_notices(owner: User) -> Iterator[ModelCardNotice]:
 
 
 @compiled_values
-def _load_due_card(owner: int, now: datetime) -> "QuerySet[ModelCard, tuple[int]]":
+def _load_due_card(owner: int, now: datetime) -> QuerySet[ModelCard, tuple[int]]:
     is_due = Q(next_review_at__lte=now) | Q(is_sent_back=True)
     return ModelCard.objects.filter(is_due, owner=owner).order_by().values_list("pk")[:1]
 

@@ -1,12 +1,11 @@
 """Find champions: the last successfully deployed version of each artifact in an environment."""
 
 from collections.abc import Collection, Iterable, Mapping
-from typing import TypeAlias
 
 from releases.contents.deployed_versions import DeployedVersion, present_in
 
-ChampionModelVersion: TypeAlias = DeployedVersion
-ChampionVersionMap: TypeAlias = Mapping[tuple[int, int], ChampionModelVersion]
+type ChampionModelVersion = DeployedVersion
+type ChampionVersionMap = Mapping[tuple[int, int], ChampionModelVersion]
 """Keyed by environment ID and artifact ID."""
 
 

@@ -46,7 +46,7 @@ class ModelVersionData:
     """Used instead of the record's metrics, if set."""
 
     @cached_property
-    def as_imported(self) -> "ModelVersionData":
+    def as_imported(self) -> ModelVersionData:
         """The data with the metrics that the record's snapshot digest covers."""
         imported = getattr(self.record, "imported_metrics", None)
         return self if imported is None else replace(self, registry_metrics=imported)

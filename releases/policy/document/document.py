@@ -52,7 +52,7 @@ class UnknownAuthorsAction(StrEnum):
     ALLOW = "allow"
 
     @classmethod
-    def strictest(cls, actions: Collection["UnknownAuthorsAction"]) -> "UnknownAuthorsAction":
+    def strictest(cls, actions: Collection[UnknownAuthorsAction]) -> UnknownAuthorsAction:
         return next(action for action in cls if action in actions)
 
 
@@ -226,7 +226,7 @@ class Policy:
         title = next((gate.title for gate in self.gates if gate.name == name), "")
         return title or name[:1].upper() + name[1:]
 
-    def for_model_tiers(self, tiers: Collection[str]) -> "Policy":
+    def for_model_tiers(self, tiers: Collection[str]) -> Policy:
         """Return the policy without the approval rules for tiers that the release does not contain."""
 
         def keep(rules: tuple[ApprovalRule, ...]) -> tuple[ApprovalRule, ...]:
@@ -244,7 +244,7 @@ class Policy:
             rollback=self.rollback and keep(self.rollback),
         )
 
-    def without_fallback(self) -> "Policy":
+    def without_fallback(self) -> Policy:
         """Return the policy with conditional rules that apply only if they match."""
 
         def limit(rules: tuple[ApprovalRule, ...]) -> tuple[ApprovalRule, ...]:
@@ -258,7 +258,7 @@ class Policy:
             rollback=self.rollback and limit(self.rollback),
         )
 
-    def for_change_kind(self, kind: str) -> "Policy":
+    def for_change_kind(self, kind: str) -> Policy:
         """Return the policy with the approval rules for this kind of change."""
         own_rules = {"emergency": self.emergency.approvals, "rollback": self.rollback}.get(kind)
         # A rollback is never rolled back automatically.

@@ -59,7 +59,7 @@ class GateFinding(NamedTuple):
     """Who can fix it, if the code does not tell."""
     params: GateParams = GateParams()
 
-    def with_params(self, **params: Unpack[GateParams]) -> "GateFinding":
+    def with_params(self, **params: Unpack[GateParams]) -> GateFinding:
         return self._replace(params={**self.params, **params})
 
     @property

@@ -56,11 +56,13 @@ def _relax_for_rollback(
 ) -> list[GateFinding]:
     """Expired evidence and vulnerabilities that already run only warn."""
     inputs = _ignore_expiry(context, inputs)
-    findings = list(map(downgrade_expiry_to_warning, findings, _evaluate_all(context, inputs)))
+    unexpired = _evaluate_all(context, inputs)
+    findings = list(map(downgrade_expiry_to_warning, findings, unexpired, strict=False))
     if not context.restored or SCAN_KIND not in context.gates.evidence_kinds:
         return findings
     inputs = replace(inputs, ignored_vulnerabilities=find_running_vulnerabilities(context))
-    return list(map(downgrade_running_to_warning, findings, _evaluate_all(context, inputs)))
+    without_running = _evaluate_all(context, inputs)
+    return list(map(downgrade_running_to_warning, findings, without_running, strict=False))
 
 
 def evaluate_ignoring(

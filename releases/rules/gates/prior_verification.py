@@ -52,7 +52,7 @@ def check_prior_verification(context: ChangeContext, policy: Policy) -> Iterator
             )
 
 
-def _check_run(release: Release, name: str, run: PriorRun, soak: "_Soak") -> PriorVerification:
+def _check_run(release: Release, name: str, run: PriorRun, soak: _Soak) -> PriorVerification:
     if run.since is None and run.not_applied:
         return _build_not_applied(run.not_applied, name, soak)
     if run.since is None and run.was_rolled_back:

@@ -11,7 +11,7 @@ from copy import copy
 from dataclasses import replace
 from datetime import datetime
 from functools import cache, partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.context.change import ChangeContext
@@ -21,7 +21,7 @@ from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE, GateFinding
 from releases.rules.gates.policy_gates import evaluate_gates_in_past
 from releases.states import GateVerdict
 
-PastFindings: TypeAlias = Callable[[datetime], Sequence[GateFinding]]
+type PastFindings = Callable[[datetime], Sequence[GateFinding]]
 
 _MAX_NAMED: Final = 5
 

@@ -3,7 +3,7 @@
 import zlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Final, TypeAlias
+from typing import Final
 
 import orjson
 
@@ -25,7 +25,7 @@ class CoverageCounts:
     branches: int = 0
     branches_covered: int = 0
 
-    def __add__(self, other: "CoverageCounts") -> "CoverageCounts":
+    def __add__(self, other: CoverageCounts) -> CoverageCounts:
         return CoverageCounts(
             self.lines + other.lines,
             self.lines_covered + other.lines_covered,
@@ -33,7 +33,7 @@ class CoverageCounts:
             self.branches_covered + other.branches_covered,
         )
 
-    def merge_max(self, other: "CoverageCounts") -> "CoverageCounts":
+    def merge_max(self, other: CoverageCounts) -> CoverageCounts:
         """Return the higher of each count. Two runs may cover the same lines, so they cannot be added."""
         return CoverageCounts(
             max(self.lines, other.lines),
@@ -43,7 +43,7 @@ class CoverageCounts:
         )
 
 
-_CountsByFile: TypeAlias = dict[str, CoverageCounts]
+type _CountsByFile = dict[str, CoverageCounts]
 
 
 @dataclass(slots=True)
@@ -104,13 +104,13 @@ class CoverageData:
         return zlib.compress(orjson.dumps(rows))
 
     @classmethod
-    def deserialize(cls, data: bytes) -> "CoverageData":
+    def deserialize(cls, data: bytes) -> CoverageData:
         """Load counts that `serialize` produced."""
         rows = orjson.loads(zlib.decompress(data)) if data else {}
         return cls({name: CoverageCounts(*row) for name, row in rows.items()})
 
     @classmethod
-    def merge(cls, reports: Iterable["CoverageData"]) -> "CoverageData":
+    def merge(cls, reports: Iterable[CoverageData]) -> CoverageData:
         """Merge reports. A file that appears in several of them gets the highest counts, not the sum."""
         files: _CountsByFile = {}
         for report in reports:

@@ -44,7 +44,7 @@ class JUnitRunRecord:
     is_other_shard: bool = False
 
     @classmethod
-    def deserialize(cls, raw: bytes) -> "JUnitRunRecord":
+    def deserialize(cls, raw: bytes) -> JUnitRunRecord:
         if not raw:
             return cls()
         started_at, ended_at, suite = _HEADER_STRUCT.unpack_from(raw)
@@ -62,7 +62,7 @@ class JUnitRunRecord:
         )
 
     @classmethod
-    def merge(cls, runs: Sequence["JUnitRunRecord"]) -> "JUnitRunRecord":
+    def merge(cls, runs: Sequence[JUnitRunRecord]) -> JUnitRunRecord:
         start_times = [record.started_at for record in runs if record.started_at]
         return cls(
             started_at=min(start_times, default=0),
@@ -81,7 +81,7 @@ class JUnitRunRecord:
             (_HEADER_STRUCT.pack(self.started_at, self.ended_at, self.suite), *tests, *places)
         )
 
-    def overlaps(self, other: "JUnitRunRecord") -> bool:
+    def overlaps(self, other: JUnitRunRecord) -> bool:
         """Return whether the runs overlapped, as matrix jobs do and a rerun cannot.
 
         Records with the same start time are the same report uploaded twice.

@@ -8,14 +8,13 @@ dependency-check (sarifReport.vsl) and Snyk (formatters/sarif-output.ts).
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import Final
 
 from common.canonical import Json
 from report_formats.facts.severity import SEVERITIES, parse_cvss_2_severity, parse_severity
 from report_formats.parsing.bounded_read import truncate_line
 
 SarifObject = Mapping[str, Json]
-_Entry = TypeVar("_Entry")
 UNGRADED_SEVERITY: Final = "ungraded"
 SUPPRESSED: Final = "suppressed"
 _MAX_VALUE_LENGTH: Final = 200
@@ -226,7 +225,7 @@ def _is_suppressed(result: SarifObject) -> bool:
     )
 
 
-def _get_item(items: Sequence[_Entry], index: Json) -> _Entry | None:
+def _get_item[Entry](items: Sequence[Entry], index: Json) -> Entry | None:
     """Return the item at an index, or None if the index is invalid. SARIF uses -1 for "none"."""
     if isinstance(index, bool) or not isinstance(index, int):
         return None

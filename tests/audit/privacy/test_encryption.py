@@ -229,7 +229,7 @@ class TestKeyCache:
 
     def test_key_rolled_back_to_savepoint_is_not_cached(self):
         with transaction.atomic():
-            point = transaction.savepoint()
+            point = transaction.savepoint_create()
             write()
             transaction.savepoint_rollback(point)
             first = write(comment="first")

@@ -112,7 +112,7 @@ class LogServer:
                 return
             try:
                 self._handle(plain)
-            except (OSError, ssl.SSLError):
+            except OSError, ssl.SSLError:
                 plain.close()
 
     def _handle(self, plain):

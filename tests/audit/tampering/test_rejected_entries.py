@@ -173,7 +173,7 @@ def test_verifier_parses_every_entry_that_sequencer_accepts(data, how):
         assert orjson.loads(entry) == content
     try:
         is_canonical = canonical_event_bytes(content) == entry
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         is_canonical = False
     assert (find_entry_error(entry) is None) == is_canonical
 

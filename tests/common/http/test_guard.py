@@ -227,7 +227,7 @@ def test_tls_uses_host_name_instead_of_address(resolves, settings):
         with connection:
             try:
                 context.wrap_socket(connection, server_side=True)
-            except (ssl.SSLError, OSError):
+            except ssl.SSLError, OSError:
                 return
 
     with socket.create_server(("127.0.0.1", 0)) as server:

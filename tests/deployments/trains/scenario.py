@@ -34,7 +34,7 @@ class Fleet:
     requests: list[ChangeRequest]
 
     @classmethod
-    def make(cls) -> "Fleet":
+    def make(cls) -> Fleet:
         payments, lending = World.make("payments"), World.make("lending")
         for role in ("security", "operator"):
             factories.member("lena", lending.project, role)

@@ -80,7 +80,7 @@ def test_acknowledged_writes_survive_sigkill(tmp_path):
                 status, _ = send(port, "POST", DEPLOYMENTS, deployment(f"d{number}", replicas=0))
                 if status == 201:
                     acknowledged.append(f"d{number}")
-        except (OSError, http.client.HTTPException, ValueError):
+        except OSError, http.client.HTTPException, ValueError:
             return
 
     writer = threading.Thread(target=write)

@@ -50,7 +50,7 @@ class Driver:
                 self.deploy(build, has_values=has_values)
         self.ledger.now = timezone.now()
 
-    def fork(self) -> "Driver":
+    def fork(self) -> Driver:
         """Return a driver for one run. All runs share ``counts``."""
         driver = copy(self)
         driver.ledger = deepcopy(self.ledger)

@@ -40,7 +40,7 @@ class Entry:
     sent: Contents = field(default_factory=dict)
     changed: set[str] = field(default_factory=set)
     state: Contents | None = None
-    restores: "Entry | None" = None
+    restores: Entry | None = None
     is_change: bool = False
     is_revert: bool = False
     is_undone: bool = False

@@ -7,7 +7,6 @@ import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 from django.core.mail import send_mail
-from tests.support.mail_server import use_mail_server
 
 from common.mail.backend import MailConnectionError
 from devkit.launcher.ports import free_port
@@ -15,6 +14,7 @@ from integrations.notifications.models import Delivery, Subscription
 from portal.system.groups.notifications import GROUP
 from tests.integrations.notifications.helpers import queue_all, send_due
 from tests.support.closed_port import CLOSED_PORT
+from tests.support.mail_server import use_mail_server
 
 
 class SmtpHandler:

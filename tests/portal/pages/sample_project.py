@@ -48,7 +48,7 @@ class World(ProjectScenario):
     default_policy = POLICY
 
     @classmethod
-    def make(cls, slug: str = "payments") -> "World":
+    def make(cls, slug: str = "payments") -> World:
         project = factories.staffed_project(slug)
         world = cls.for_project(project)
         factories.member("omar", project, "operator")

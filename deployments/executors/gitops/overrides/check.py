@@ -50,7 +50,7 @@ def check_overrides(
     try:
         applied = _index(layout, overrides.render(layout, after))
         applied_before = _index(layout, overrides.render(layout, before))
-    except (RenderError, PermanentError):
+    except RenderError, PermanentError:
         return [f"Gatehouse cannot render {origins}, which may override the approved change."]
     references = [item.digest for item in versions if item.artifact.kind == ArtifactKind.IMAGE]
     references += [variable.value for variable in build_variables(versions, layout.config.target)]

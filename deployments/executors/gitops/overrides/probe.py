@@ -28,7 +28,7 @@ def probe_overrides(layout: Layout) -> list[str]:
     ]
     try:
         edits = layout.edit(versions, None)
-    except (PermanentError, RenderError):
+    except PermanentError, RenderError:
         return []  # a dry run reports this for the real release
     files = layout.tree.files
     return check_overrides(layout, overrides, versions, before=files, after={**files, **edits})

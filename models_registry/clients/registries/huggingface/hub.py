@@ -88,7 +88,7 @@ class Hub:
         url = f"{self.url}/api/models/{quote(name)}/tree/{commit}?recursive=true&expand=false"
         return self._list(self._for(name, f"commit {commit}"), url)
 
-    def read(self, name: str, commit: str, path: str) -> Generator[bytes, None, None]:
+    def read(self, name: str, commit: str, path: str) -> Generator[bytes]:
         """Stream a file."""
         url = f"{self.url}/{quote(name)}/resolve/{commit}/{quote(path)}"
         return self._for(name, f"file {path} in commit {commit}").stream(url)

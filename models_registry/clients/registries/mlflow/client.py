@@ -67,7 +67,7 @@ PROMPTS_FILTER: Final = f"tags.`{IS_PROMPT_TAG}` = 'true'"
 _VERSION_ORDER: Final = ["name ASC", "version_number ASC"]
 
 
-def connect(tracking_url: str, secret: str, workspace: str = "") -> "MlflowRegistry":
+def connect(tracking_url: str, secret: str, workspace: str = "") -> MlflowRegistry:
     """Return a client for the URL. ``secret`` is a token, ``user:password`` or empty."""
     host, ca_file = tracking_url.rstrip("/"), settings.MLFLOW_CA_FILE
     client = MlflowRegistry(Transport(host, Authentication(secret), ca_file, workspace))

@@ -80,7 +80,7 @@ def _iter_store_etags(
         headers = {"Range": "bytes=0-0"} | ({"If-None-Match": known[path]} if path in known else {})
         try:
             response = send("GET", url, b"", headers, max_bytes=1)
-        except (OutboundRequestBlocked, OutboundHostUnavailable):
+        except OutboundRequestBlocked, OutboundHostUnavailable:
             return  # Gatehouse cannot reach the store, so the files are read through MLflow
         if response.status == HTTPStatus.NOT_MODIFIED:
             yield path, known.get(path, "")

@@ -185,7 +185,7 @@ def parse_metric_value(value: object) -> tuple[float | None, str]:
         return None, "nothing"
     try:
         number = float(value)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None, to_text(value)[:40] or "nothing"
     if math.isnan(number):
         return None, "NaN"
@@ -276,5 +276,5 @@ def parse_epoch_millis(value: object) -> datetime | None:
         return None
     try:
         return datetime.fromtimestamp(milliseconds / 1000, UTC)
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         return None

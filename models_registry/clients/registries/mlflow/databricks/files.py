@@ -71,7 +71,7 @@ def _open_in_storage(transport: Transport, path: str) -> Iterator[bytes] | None:
     query = urlencode({"path": path, "expire_time": expires_at})
     try:
         raw = transport.post(f"{_API}/create-download-url?{query}", {})
-    except (RegistryRejected, RegistryServerError):  # not every workspace issues such URLs
+    except RegistryRejected, RegistryServerError:  # not every workspace issues such URLs
         return None
     grant = parse_json_object(raw or b"{}", "create-download-url")
     url = to_text(grant.get("url"))
