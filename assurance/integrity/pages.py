@@ -25,8 +25,8 @@ from audit.status.checkpoints import get_witnessed_size
 from catalog.access.audit_log_readers import get_request_audit_scope
 
 MAX_RUNS_SHOWN = 14
-HTMX_STOP_POLLING: Final = 286
-"""This status code tells htmx to stop polling."""
+LAST_FRAGMENT_STATUS: Final = 286
+"""Marks the last fragment, which has no polling trigger."""
 
 
 @require_safe
@@ -76,7 +76,7 @@ def verification_progress(request: HttpRequest) -> HttpResponse:
     if not get_request_audit_scope(request).is_global:
         raise Http404
     context = _build_progress_context()
-    status = HTTPStatus.OK if context["is_verifying"] else HTMX_STOP_POLLING
+    status = HTTPStatus.OK if context["is_verifying"] else LAST_FRAGMENT_STATUS
     return render(request, "assurance/audit_log/verification_progress.html", context, status=status)
 
 

@@ -21,8 +21,8 @@ from assurance.packs.request import request_pack, require_pack_access
 from catalog.access.audit_log_readers import AuditScope, get_request_audit_scope
 
 MAX_PACKS_SHOWN: Final = 50
-HTMX_STOP_POLLING: Final = 286
-"""This status code tells htmx to stop polling."""
+LAST_FRAGMENT_STATUS: Final = 286
+"""Marks the last fragment, which has no polling trigger."""
 
 PREFILLED_FIELDS: Final = ("project", "tier", "model", "environment", "since", "until", "control")
 """The form fields that a link can prefill."""
@@ -79,7 +79,7 @@ def pack_detail(request: HttpRequest, pk: int) -> HttpResponse:
 def pack_status(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/packs/<pk>/live/``: the polled status fragment."""
     evidence_pack = _get_visible_pack(request, pk)
-    status = HTMX_STOP_POLLING if evidence_pack.is_finished else HTTPStatus.OK
+    status = LAST_FRAGMENT_STATUS if evidence_pack.is_finished else HTTPStatus.OK
     return render(
         request, "assurance/packs/status.html", _build_context(evidence_pack), status=status
     )

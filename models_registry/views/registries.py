@@ -28,8 +28,8 @@ from models_registry.sync.status_tags import get_status_tag_error
 from models_registry.sync.webhooks import build_webhook_url
 from models_registry.views.models import get_display_findings
 
-HTMX_STOP_POLLING = 286
-"""HTTP status code that tells htmx to stop polling."""
+LAST_FRAGMENT_STATUS = 286
+"""Marks the last fragment, which has no polling trigger."""
 _TONES = {
     SyncResult.NEVER: ("neutral", "circle-dashed"),
     SyncResult.SUCCEEDED: ("good", "circle-check"),
@@ -153,7 +153,7 @@ class SyncStatusFragment(RegistryPage):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         context = get_sync_context(self.registry)
-        status = HTTPStatus.OK if context["is_busy"] else HTMX_STOP_POLLING
+        status = HTTPStatus.OK if context["is_busy"] else LAST_FRAGMENT_STATUS
         return render(request, "models_registry/sync_status.html", context, status=status)
 
 

@@ -36,8 +36,8 @@ from models_registry.retraining.display import get_retraining_badge, get_retrain
 from models_registry.states import RetrainingState
 from models_registry.views.models import ModelPage, get_model_breadcrumbs
 
-HTMX_STOP_POLLING: Final = 286
-"""HTTP status code that tells htmx to stop polling."""
+LAST_FRAGMENT_STATUS: Final = 286
+"""Marks the last fragment, which has no polling trigger."""
 
 
 class RequestRetrainingPage(PageAction, ModelPage):
@@ -115,7 +115,7 @@ class RetrainingStatusFragment(RetrainingPage):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         context = self.get_status_context()
-        status = HTTPStatus.OK if context["is_waiting"] else HTMX_STOP_POLLING
+        status = HTTPStatus.OK if context["is_waiting"] else LAST_FRAGMENT_STATUS
         return render(request, "models_registry/retraining/status.html", context, status=status)
 
 

@@ -47,7 +47,7 @@ from releases.reasons.stored import get_unaccepted_risk
 from releases.states import STARTED_STATES, ChangeRequestState
 from releases.workflow.decisions import describe_decision_error
 
-HTMX_STOP_POLLING: Final = 286
+LAST_FRAGMENT_STATUS: Final = 286
 
 
 class ChangeRequestPage(Page):
@@ -98,7 +98,7 @@ class ChangeRequestLiveFragment(ChangeRequestPage):
     template_name = "portal/change_request/poll_response.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Return 204 if nothing changed, and 286 to stop polling once the request has ended."""
+        """Return 204 if nothing changed, and 286 once the request has ended."""
         detail = self.load_detail()
         is_deploying = detail.change_request.state in STARTED_STATES
         version = compute_page_version(detail)
@@ -115,7 +115,7 @@ class ChangeRequestLiveFragment(ChangeRequestPage):
         context["render_tab"] = render_tab
         context["keep_gates"] = is_deploying and rendered[0] == detail.change_request.state
         context["render_decision"] = request.GET.get("decision") != decision.key
-        status = HTMX_STOP_POLLING if has_ended else HTTPStatus.OK
+        status = LAST_FRAGMENT_STATUS if has_ended else HTTPStatus.OK
         return render(request, self.template_name, context, status=status)
 
 

@@ -297,8 +297,8 @@
   });
   document.addEventListener("visibilitychange", () => { if (!document.hidden) sayReturn(); });
   // Elements that refresh on return skip polling while the tab is hidden.
-  document.addEventListener("htmx:beforeRequest", (event) => {
-    if (document.hidden && event.detail.elt.hasAttribute("data-while-seen")) event.preventDefault();
+  document.addEventListener("htmx:before:request", (event) => {
+    if (document.hidden && event.detail.ctx.sourceElement.hasAttribute("data-while-seen")) event.preventDefault();
   });
 
   document.addEventListener("keydown", (event) => {
@@ -311,24 +311,35 @@
 
   // ── htmx ──
 
-  document.addEventListener("htmx:afterSwap", (event) => wire(event.detail.target.isConnected ? event.detail.target : document));
-  document.addEventListener("htmx:load", (event) => wire(event.detail.elt));
-  document.addEventListener("htmx:afterRequest", (event) => releaseForm(event.detail.elt.closest("form")));
-  document.addEventListener("htmx:responseError", (event) => {
-    const status = event.detail.xhr.status;
+  // A response with status 422 contains the form with its errors.
+  const isFailure = (response) => response.status >= 400 && response.status !== 422;
+
+  document.addEventListener("htmx:config:request", (event) => {
+    const { sourceElement, request } = event.detail.ctx;
+    if (sourceElement.dataset.omit) request.body.delete(sourceElement.dataset.omit);
+  });
+  document.addEventListener("htmx:before:swap", (event) => {
+    const { response } = event.detail.ctx;
+    if (response.status === 204 || isFailure(response)) event.preventDefault();
+  });
+  document.addEventListener("htmx:after:swap", () => wire(document));
+  document.addEventListener("htmx:finally:request", (event) => releaseForm(event.detail.ctx.sourceElement.closest("form")));
+  document.addEventListener("htmx:response:error", (event) => {
+    if (!isFailure(event.detail.ctx.response)) return;
+    const { status } = event.detail.ctx.response;
     if (status === 401) sayOnce("signed-out", "Your session has ended. Sign in from another tab to continue here.");
     else if (status === 403) sayOnce("not-permitted", "You no longer have access to this content. Reload the page.");
     else if (status === 429) toast("Too many requests. Try again shortly.");
     else toast(`Could not update this page (HTTP ${status}). No changes were made. Reload the page.`);
   });
   let wasLost = false;
-  document.addEventListener("htmx:sendError", () => {
+  document.addEventListener("htmx:error", () => {
     if (!wasLost) toast("Cannot connect to Gatehouse. This page may be out of date.");
     wasLost = true;
   });
-  document.addEventListener("htmx:afterOnLoad", (event) => {
+  document.addEventListener("htmx:after:request", (event) => {
     wasLost = false;
-    if (event.detail.successful) document.querySelectorAll("[data-once]").forEach((box) => box.remove());
+    if (!isFailure(event.detail.ctx.response)) document.querySelectorAll("[data-once]").forEach((box) => box.remove());
   });
 
   // ── Initialization ──

@@ -44,9 +44,10 @@
   });
 
   // Keeps the shareable URL short.
-  document.addEventListener("htmx:configRequest", (event) => {
-    if (!event.detail.elt.hasAttribute("data-omit-empty")) return;
-    for (const [name, value] of [...event.detail.formData]) if (!value) event.detail.formData.delete(name);
+  document.addEventListener("htmx:config:request", (event) => {
+    const { sourceElement, request } = event.detail.ctx;
+    if (!sourceElement.hasAttribute("data-omit-empty")) return;
+    for (const [name, value] of [...request.body]) if (!value) request.body.delete(name);
   });
 
   document.addEventListener("click", (event) => {
