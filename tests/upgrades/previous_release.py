@@ -81,19 +81,28 @@ def run_previous_release(stored: Snapshot, directory: Path) -> Iterator[Previous
         ["celery", "-A", "portal", "worker", "-Q", "default,carry_out", "-P", "solo",
          "--without-gossip", "--without-mingle"],
     )  # fmt: skip
+    python = _install_libraries()
     empty_queues()
     with ExitStack() as stack:
         stack.callback(empty_queues)
         log = stack.enter_context(release.log.open("ab"))
         for command in commands:
             process = subprocess.Popen(
-                [sys.executable, "-m", *command],
+                [python, "-m", *command],
                 cwd=directory, env=environment, stdout=log, stderr=log,
             )  # fmt: skip
             stack.callback(process.wait, 60)
             stack.callback(process.terminate)
         wait_for(lambda: _is_live(release.url), 120)
         yield release
+
+
+def _install_libraries() -> Path:
+    """Install the libraries that the release shipped with, and return their interpreter."""
+    checkout = HERE.parents[1]
+    installer = checkout / "requirements/install_separate.py"
+    subprocess.run([sys.executable, installer, "previous-release"], check=True)
+    return checkout / ".venv-previous-release/bin/python"
 
 
 def _is_live(url: str) -> bool:
