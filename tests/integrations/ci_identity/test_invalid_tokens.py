@@ -4,7 +4,6 @@ import base64
 import json
 import time
 
-import jwt
 import pytest
 
 from catalog.models import ApiToken
@@ -138,11 +137,10 @@ def test_keys_embedded_in_token_are_ignored(exchange, issuer):
 
 def test_an_unsigned_token_or_one_signed_with_the_public_key_is_is_rejected(exchange, issuer):
     claims = issuer.claims(**JOB)
-    unsigned = jwt.encode(claims, jwt.Key.load(None, "none"), headers={"kid": "one"})
-    assert is_rejected(exchange(unsigned))
-    body = [{"alg": "HS256", "typ": "JWT", "kid": "one"}, claims]
-    parts = [base64.urlsafe_b64encode(json.dumps(part).encode()).rstrip(b"=") for part in body]
-    assert is_rejected(exchange(b".".join([*parts, b"AAAA"]).decode()))
+    for algorithm, signature in (("none", b""), ("HS256", b"AAAA")):
+        body = [{"alg": algorithm, "typ": "JWT", "kid": "one"}, claims]
+        parts = [base64.urlsafe_b64encode(json.dumps(part).encode()).rstrip(b"=") for part in body]
+        assert is_rejected(exchange(b".".join([*parts, signature]).decode()))
 
 
 def test_a_curve_that_github_does_not_use_is_is_rejected(exchange, issuer):
