@@ -128,7 +128,7 @@ def _format_value(value: object) -> object:
     return value or "nothing"
 
 
-def _find_type_errors(field: models.Field[Any, Any], value: object) -> list[str]:
+def _find_type_errors(field: "models.Field[Any, Any]", value: object) -> list[str]:
     if isinstance(field, models.CharField | models.TextField) and not isinstance(value, str):
         return [f"Expected text, but got {_describe_type(value)}."]
     is_integer = isinstance(value, int) and not isinstance(value, bool)
@@ -147,7 +147,7 @@ def _find_character_errors(value: object) -> list[str]:
     return []
 
 
-def _clean_field(field: models.Field[Any, Any], value: object, row: models.Model) -> list[str]:
+def _clean_field(field: "models.Field[Any, Any]", value: object, row: models.Model) -> list[str]:
     # Django enforces a TextField's max_length only in forms.
     max_length = field.max_length if isinstance(field, models.TextField) else None
     if max_length is not None and isinstance(value, str) and len(value) > max_length:

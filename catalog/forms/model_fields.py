@@ -14,7 +14,7 @@ def build_form_fields(model: type[models.Model], names: Sequence[str]) -> dict[s
     return forms.fields_for_model(model, names, formfield_callback=_build_form_field)
 
 
-def _build_form_field(field: models.Field[Any, Any], **options: Any) -> forms.Field | None:
+def _build_form_field(field: "models.Field[Any, Any]", **options: Any) -> forms.Field | None:
     if isinstance(field, models.DateTimeField):
         options["form_class"] = MomentField
     if isinstance(field, models.TextField):

@@ -302,5 +302,5 @@ class SetEnvironmentProtection(LastReviewerWarningMixin, PageAction, BaseEnviron
         return self.environment_url
 
 
-def _prefetch_environments() -> Prefetch[str, QuerySet[Environment]]:
+def _prefetch_environments() -> "Prefetch[str, QuerySet[Environment]]":
     return Prefetch("environments", Environment.objects.in_use().order_by("position"))

@@ -177,7 +177,7 @@ class _ModelQuery[**P, M: Model](CompiledQuery[P, M]):
         return dict(self._queryset.query.annotation_select)
 
     @cached_property
-    def _columns(self) -> dict[str, Field[Any, Any]]:
+    def _columns(self) -> "dict[str, Field[Any, Any]]":
         fields = {
             f"{path}__{field.attname}".removeprefix("__"): field
             for path, part in self._parts.items()

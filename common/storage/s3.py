@@ -36,7 +36,7 @@ class BucketStorage(S3Storage):  # type: ignore[misc]  # django-storages has no 
     def get_object_path(self, name: str) -> ObjectPath:
         return ObjectPath(self._source, self._normalize_name(name).rstrip("/"))
 
-    def _open(self, name: str, mode: str = "rb") -> File[bytes]:
+    def _open(self, name: str, mode: str = "rb") -> "File[bytes]":
         if mode != "rb":
             raise ValueError(f"Objects can be opened only in mode 'rb', not {mode!r}.")
         reader = _ObjectReader(self._source, self._normalize_name(name))
@@ -44,7 +44,7 @@ class BucketStorage(S3Storage):  # type: ignore[misc]  # django-storages has no 
         file.size = reader.size
         return file
 
-    def _save(self, name: str, content: File[Any]) -> str:
+    def _save(self, name: str, content: "File[Any]") -> str:
         with translate_errors(name):
             return str(super()._save(name, content))
 

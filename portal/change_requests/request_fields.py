@@ -24,7 +24,7 @@ def format_request_fields(
             yield capfirst(str(field.verbose_name)), _format_value(field, values[name])
 
 
-def _format_value(field: models.Field[Any, Any], value: Any) -> str:
+def _format_value(field: "models.Field[Any, Any]", value: Any) -> str:
     if isinstance(field, models.DateTimeField):
         return format_local_time(field.to_python(value))
     return str(dict(field.flatchoices).get(value, value))

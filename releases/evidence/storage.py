@@ -21,7 +21,7 @@ _CHUNK_BYTES = 1024 * 1024
 class DurableFileSystemStorage(FileSystemStorage):
     """Writes atomically: to a temporary file that is flushed to disk and then renamed."""
 
-    def _save(self, name: str, content: File[Any]) -> str:
+    def _save(self, name: str, content: "File[Any]") -> str:
         path = Path(self.path(name))
         path.parent.mkdir(parents=True, exist_ok=True)
         handle, temp_path = tempfile.mkstemp(dir=path.parent, prefix=".writing-")

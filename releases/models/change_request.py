@@ -361,7 +361,7 @@ class ChangeRequest(Confirmable):
         publish_on_commit(get_request_channel(self.number), get_queue_channel(self.environment_id))
 
     @classmethod
-    def get_requester_fields(cls) -> dict[str, models.Field[Any, Any]]:
+    def get_requester_fields(cls) -> "dict[str, models.Field[Any, Any]]":
         """Return the fields that the requester fills in, by name."""
         fields = {field.name: field for field in cls._meta.fields}
         return {name: fields[name] for name in cls.REQUESTER_FIELDS}

@@ -13,6 +13,7 @@ from functools import cache
 from pathlib import Path
 
 from django.apps import apps
+from django.db.models import QuerySet
 from django.utils.module_loading import import_string
 
 from audit.privacy.erasers import load_erasure_handlers
@@ -74,11 +75,16 @@ def _is_model(value) -> bool:
     return isinstance(value, type) and value in _get_models()
 
 
-def _find_class(annotation) -> type | None:
+def _find_class(annotation, aliases=()) -> type | None:
     """Return the first of our classes in an annotation such as ``list[Release] | None``."""
+    if isinstance(annotation, type) and issubclass(annotation, QuerySet):
+        return None  # its method's receiver names the model
     if isinstance(annotation, type) and (_is_model(annotation) or _is_ours(annotation)):
         return annotation
-    return next(filter(None, map(_find_class, typing.get_args(annotation))), None)
+    if isinstance(annotation, typing.TypeAliasType) and annotation not in aliases:
+        return _find_class(annotation.__value__, (*aliases, annotation))
+    found = (_find_class(argument, aliases) for argument in typing.get_args(annotation))
+    return next(filter(None, found), None)
 
 
 class _Body:
