@@ -5,6 +5,8 @@ rejects or drops those, and ``SET`` does not outlive a transaction there, so aud
 gives the roles the same settings. This module does not import Django.
 """
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import cached_property
 from typing import Any, Final
 
@@ -44,6 +46,17 @@ class Connection(psycopg.Connection[tuple[Any, ...]]):
                 cursors.clear()
             cursors[sql] = psycopg.RawCursor(self)
         return cursors[sql]
+
+    @contextmanager
+    def hide_prepared_statements(self) -> Iterator[None]:
+        """Give psycopg an empty list to discard. No public option keeps it from doing so."""
+        prepared = self._prepared
+        self._prepared = type(prepared)()
+        self.prepare_threshold = None
+        try:
+            yield
+        finally:
+            self._prepared = prepared
 
 
 def add_defaults(parameters: dict[str, Any]) -> dict[str, Any]:

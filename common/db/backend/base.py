@@ -61,8 +61,5 @@ class DatabaseWrapper(base.DatabaseWrapper):
         if connection is None or connection.info.transaction_status != TransactionStatus.INTRANS:
             yield False
             return
-        threshold, connection.prepare_threshold = connection.prepare_threshold, None
-        try:
+        with connection.hide_prepared_statements():
             yield True
-        finally:
-            connection.prepare_threshold = threshold
