@@ -62,6 +62,8 @@ def run(script, home, *arguments):
 def test_library_accepts_the_recorded_hub(tmp_path, monkeypatch):
     hub = FakeHub()
     monkeypatch.setenv("HF_ENDPOINT", hub.url)
+    for name in ("HF_HUB_ETAG_TIMEOUT", "HF_HUB_DOWNLOAD_TIMEOUT"):
+        monkeypatch.delenv(name, raising=False)  # httpcore2 2.19 fails on very long timeouts
     try:
         seen = json.loads(run(INSPECT, tmp_path / "open", hub.url, REPOSITORY))
         hub.is_gated = True
