@@ -196,9 +196,8 @@ def check_all_destinations() -> None:
     """Enqueue the check for each project that has a protected environment or such a finding."""
     protected = Environment.objects.protected().order_by().values_list("project", flat=True)
     findings = Finding.objects.unsettled().filter(kind=SHARED_DESTINATION.name)
-    for project_id in protected.union(
-        findings.order_by().values_list("project", flat=True)
-    ).order_by():
+    with_findings = findings.order_by().values_list("project", flat=True)
+    for project_id in protected.union(with_findings).order_by():
         enqueue_task(check_destinations.name, project_id)
 
 

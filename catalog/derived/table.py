@@ -48,13 +48,13 @@ class DerivedTable[Answer](ABC):
     def marks(self) -> QuerySet[StaleMark]:
         return StaleMark.objects.filter(table_name=self.name)
 
-    def spread_marks(self) -> None:  # noqa: B027 -- optional
+    def spread_marks(self) -> None:  # noqa: B027 -- only for shared inputs
         """Replace the marks of inputs that many keys share with marks of those keys.
 
         Until then, ``get_outdated_keys`` must return the keys.
         """
 
-    def prepare(self, keys: Collection[int]) -> None:  # noqa: B027 -- optional
+    def prepare(self, keys: Collection[int]) -> None:  # noqa: B027 -- an optional hook
         """Write any missing inputs of the keys, before they are refreshed."""
 
     def get_stale_keys(self) -> set[int]:

@@ -64,9 +64,9 @@ class _OpenedValuesField(forms.Field):
 
 
 def _digest(value: Any) -> str:
-    return salted_hmac(OPENED_VALUES, _describe(value), algorithm="sha1").hexdigest()[
-        :_DIGEST_LENGTH
-    ]
+    # Forms that were opened before an upgrade carry SHA-1 digests.
+    signature = salted_hmac(OPENED_VALUES, _describe(value), algorithm="sha1")
+    return signature.hexdigest()[:_DIGEST_LENGTH]
 
 
 def _describe(value: Any) -> str:

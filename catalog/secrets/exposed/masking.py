@@ -55,7 +55,7 @@ class MaskingMiddleware:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        if settings.SESSION_COOKIE_NAME in request.COOKIES or "authorization" in request.headers:
+        if settings.SESSION_COOKIE_NAME in request.COOKIES or "HTTP_AUTHORIZATION" in request.META:
             exposed_names.reload_if_due()
         response = self.get_response(request)
         if exposed_names.masks and isinstance(response, HttpResponse) and _is_displayed(response):

@@ -36,9 +36,8 @@ class QuestionAskedNotification(ChangeRequestNotification):
             **{f"memberships__{name}": value for name, value in role.items()}
         )
         team_lookup = {f"teams__memberships__{name}": value for name, value in role.items()}
-        return {
-            user.pk for user in direct_members.union(User.objects.filter(**team_lookup)).order_by()
-        }
+        members = direct_members.union(User.objects.filter(**team_lookup)).order_by()
+        return {user.pk for user in members}
 
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
         """Relevant until the comment is answered."""
