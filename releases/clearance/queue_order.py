@@ -30,14 +30,22 @@ _OTHER_CAN_START: Final = f"""(
     )
 )"""  # noqa: S608 -- composed of constants
 
+# A rollback or an emergency change goes first even while its dry run or its metrics are being read. A
+# promotion that started meanwhile would supersede it, or invalidate its approvals.
+_OTHER_GOES_FIRST: Final = f"""(
+    other.state = 'queued' AND ({_OTHER_RANK}, other.number) < ({_OWN_RANK}, cr.number)
+    OR other.state = 'checking' AND {_OTHER_RANK} < {_OWN_RANK}
+)"""
+
+_OTHER_HAS_STARTED: Final = "other.state IN ('deploying', 'verifying')"
+
 BLOCKING_REQUEST_SQL: Final = f"""(
     SELECT other.number FROM releases_changerequest other
     WHERE other.environment_id = cr.environment_id AND other.number <> cr.number
-        AND other.state IN ('queued', 'deploying', 'verifying')
-        AND (other.state <> 'queued'
-            OR cr.state = 'queued' AND ({_OTHER_RANK}, other.number) < ({_OWN_RANK}, cr.number)
-                AND {_OTHER_CAN_START})
-    ORDER BY other.state = 'queued', {_OTHER_RANK}, other.number LIMIT 1
+        AND other.state IN ('checking', 'queued', 'deploying', 'verifying')
+        AND ({_OTHER_HAS_STARTED}
+            OR cr.state = 'queued' AND {_OTHER_GOES_FIRST} AND {_OTHER_CAN_START})
+    ORDER BY {_OTHER_HAS_STARTED} DESC, {_OTHER_RANK}, other.number LIMIT 1
 )"""  # noqa: S608 -- composed of constants
 """SQL for the request that goes before ``cr``: the one in progress, or else the head of the queue."""
 
