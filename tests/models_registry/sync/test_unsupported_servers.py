@@ -71,6 +71,7 @@ def test_pattern_without_a_match_is_named(model_project, anna, patterns):
         ("https://eastus.api.azureml.ms/mlflow/v1.0", f"on Azure ML. {CI_RECIPE}"),
         ("arn:aws:sagemaker:eu-west-1:1:mlflow-tracking-server/a", "Enter the ARN"),
         ("arn:aws:sagemaker:eu-west-1:123456789012:model-package-group/a", "Enter the ARN"),
+        ('"arn:aws:sagemaker:eu-west-1:123456789012:mlflow-app/a"', "without quotes"),
         ("https://t-1.eu-west-1.experiments.sagemaker.aws", "Enter the ARN"),
         ("https://mlflow.sagemaker.eu-west-1.app.aws", "Enter the ARN"),
         ("uc:http://localhost:8080", f"open source Unity Catalog. {CI_RECIPE}"),

@@ -56,10 +56,10 @@ _OTHER_ADDRESSES: Final = (
         "Enter the address of the Databricks workspace, such as https://NAME.cloud.databricks.com.",
     ),
     (
-        r"arn:[\w-]*:sagemaker:",
+        r"[^/:]*arn:[\w-]*:sagemaker:",
         r"sagemaker\.aws|sagemaker\.[\w-]+\.app\.aws",
         (
-            "Enter the ARN of the SageMaker tracking server or MLflow app, such as "
+            "Enter the ARN of the SageMaker tracking server or MLflow app without quotes, such as "
             "arn:aws:sagemaker:REGION:ACCOUNT:mlflow-tracking-server/NAME. Only the partitions "
             "aws and aws-us-gov are supported."
         ),
