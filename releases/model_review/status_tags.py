@@ -5,7 +5,8 @@ has to report a change, so none can be missed, and a lost message only delays th
 """
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Final
 
 from django.conf import settings
@@ -33,12 +34,16 @@ from models_registry.sync.status_tags import (
     build_version_link,
     owns_status_tags,
 )
+from releases.model_review.decision_tags import load_missed_decision_tags
 from releases.model_review.status import UNKNOWN, VersionStatus, load_version_statuses
 from releases.models import ChangeRequest
 
 NO_STATUS: Final = "not deployed"
 _DEPLOYED: Final = "deployed ("
 _NO_REQUESTS: Final = "none"
+
+type _ChangeFinder = Callable[[Mapping[str, str]], dict[str, str]]
+"""Takes the tags of a version, and returns those to set."""
 
 
 def find_outdated_models(registries: QuerySet[Registry]) -> QuerySet[RegisteredModel]:
@@ -125,22 +130,31 @@ def _write_tags(model: RegisteredModel, values: Mapping[int, str], row: StatusTa
     remote = {
         (version.number, version.created_at): version.tags for version in client.versions_of(name)
     }
-    for version in model.versions.only("model", "number", "registered_at", "artifact_version"):
+
+    def update(version: ModelVersion, find_changes: _ChangeFinder) -> None:
         tags = remote.get((version.number, version.registered_at))
-        value = values.get(version.artifact_version_id or 0)
-        if tags is None or not _find_changes(version, tags, value):
-            continue
+        if tags is None or not find_changes(tags):
+            return
         renew_status_tags(row)
         current = client.version(name, version.number)  # a list may have only the stored tags
         if current is None or current.created_at != version.registered_at:
-            continue
-        for key, text in _find_changes(version, current.tags, value).items():
+            return
+        for key, text in find_changes(current.tags).items():
             client.set_version_tag(name, version.number, key, text)
         mark_tags_written(version)
 
+    versions = model.versions.only("model", "number", "registered_at", "artifact_version")
+    for version in versions:
+        value = values.get(version.artifact_version_id or 0)
+        update(version, partial(_find_status_changes, version, value))
+    # Last, so that a decision that the registry rejects does not delay the statuses.
+    decisions = load_missed_decision_tags(model)
+    for version in versions.filter(pk__in=decisions):
+        update(version, partial(_find_differences, decisions[version.pk]))
 
-def _find_changes(
-    version: ModelVersion, tags: Mapping[str, str], value: str | None
+
+def _find_status_changes(
+    version: ModelVersion, value: str | None, tags: Mapping[str, str]
 ) -> dict[str, str]:
     """Return the tags to set. The link goes first, because it shows whose status this is."""
     if not value and not (STATUS_TAG in tags and owns_status_tags(version, tags)):
@@ -153,6 +167,10 @@ def _find_changes(
     if is_live_elsewhere and _DEPLOYED not in (value or ""):
         return {}
     wanted = {LINK_TAG: build_version_link(version.pk), STATUS_TAG: value or NO_STATUS}
+    return _find_differences(wanted, tags)
+
+
+def _find_differences(wanted: Mapping[str, str], tags: Mapping[str, str]) -> dict[str, str]:
     return {key: text for key, text in wanted.items() if tags.get(key) != text}
 
 

@@ -112,3 +112,23 @@ def test_refusal_is_no_deletion_and_no_metadata_digest(project, server, anna, st
     project.sync()
     assert project.version(MODEL, 4).digest_basis == "files"
     assert not ModelVersion.objects.exclude(gone_at=None).exists()
+
+
+def test_decisions_are_written_once_the_registry_accepts_tags(team, fake_mlflow):
+    first = team.deploy(1).change_request
+    team.write_statuses()
+    denied = 403, b'{"error_code": "PERMISSION_DENIED", "message": "No tags."}'
+    fake_mlflow.faults.append(lambda call, _: denied if "set-tag" in call else None)
+    second, third = team.deploy(2).change_request, team.deploy(3).change_request
+    team.write_statuses()
+    team.model_project.sync()
+    assert team.get_decisions() == ["approved", None, None]
+    fake_mlflow.faults.clear()
+    request_sync(team.model_project.registry, by=team.scenario.oskar)
+    team.write_statuses()
+    assert team.get_decisions() == [
+        f"replaced by {second.label}",
+        f"replaced by {third.label}",
+        "approved",
+    ]
+    assert team.get_decisions("change_request") == [first.label, second.label, third.label]

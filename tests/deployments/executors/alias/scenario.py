@@ -7,6 +7,7 @@ from deployments.observation.display import get_live_states
 from deployments.runner.polling import poll_target
 from deployments.status.health import assess_health
 from deployments.status.live_status import with_live_status
+from models_registry.clients.registries.mlflow.databricks.tags import decode_tags
 from models_registry.models import Finding
 from releases.model_review.status_tags import write_status_tags
 from tests.deployments.executors.gitops.scenario import turn
@@ -59,6 +60,11 @@ class AliasScenario:
     def tags(self, number):
         rows = self.fetch("model-versions/get", version=number)["model_version"].get("tags", [])
         return {row["key"]: row["value"] for row in rows}
+
+    def get_decisions(self, fact="decision"):
+        """Return one of production's decision tags for each of the three versions."""
+        tags = [decode_tags(self.tags(number)) for number in (1, 2, 3)]
+        return [own.get(f"gatehouse.production.{fact}") for own in tags]
 
     def write_statuses(self):
         """Do a worker's job, and return the status tags of the three versions."""

@@ -93,6 +93,43 @@ def test_failed_write_is_retried_and_blocks_nothing(team, fake_mlflow, client, s
     assert team.write_statuses()[0] == DEPLOYED
 
 
+def reject_tags(fake_mlflow, prefix="gatehouse"):
+    fake_mlflow.faults.append(
+        lambda _, params: (403, b"{}") if params.get("key", "").startswith(prefix) else None
+    )
+
+
+def test_decision_of_a_rollback_is_written_later(team, fake_mlflow):
+    team.deploy(1)
+    second = team.deploy(2).change_request
+    reject_tags(fake_mlflow)
+    rollback = roll_back(team.scenario.production, reason="Worse.", by=factories.person("priya"))
+    assert turn(rollback).state == "succeeded"
+    assert team.get_decisions() == [f"replaced by {second.label}", "approved", None]
+    fake_mlflow.faults.clear()
+    team.write_statuses()
+    assert team.get_decisions() == ["approved", f"rolled back by {rollback.label}", None]
+    assert team.get_decisions("change_request") == [rollback.label, second.label, None]
+
+
+def test_missed_decision_does_not_overwrite_a_later_one(team, fake_mlflow):
+    reject_tags(fake_mlflow)
+    first = team.deploy(1).change_request
+    fake_mlflow.faults.clear()
+    second = team.deploy(2).change_request
+    team.write_statuses()
+    assert team.get_decisions() == [f"replaced by {second.label}", "approved", None]
+    assert team.get_decisions("change_request") == [first.label, second.label, None]
+
+
+def test_rejected_decision_does_not_delay_the_statuses(team, fake_mlflow):
+    reject_tags(fake_mlflow, "gatehouse.production")
+    team.deploy(1)
+    team.deploy(2)
+    assert team.write_statuses() == ["replaced (production)", DEPLOYED, None]
+    assert "HTTP 403" in StatusTagSync.objects.get().error
+
+
 def test_work_of_a_dead_worker_is_resumed(team):
     team.deploy(1)
     claim_status_tags(team.model_project.model(team.name).pk)
