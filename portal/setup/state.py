@@ -49,9 +49,17 @@ class SetupState:
 
     @cached_property
     def is_model_path(self) -> bool:
-        return self.chose_model_path or bool(
-            self.registries or (self.own_policies and not self.has_builds)
-        )
+        return self.chose_model_path or bool(self.registries) or self.expects_registry
+
+    @property
+    def expects_registry(self) -> bool:
+        """Whether the user chose a model preset, which the project owns, and CI has sent nothing."""
+        return bool(self.own_policies) and not self.has_builds
+
+    @property
+    def skips_registry(self) -> bool:
+        """Whether the user has set up a pipeline instead, which can register models too."""
+        return not (self.registries or self.chose_model_path) and self.has_ci_credential
 
     @cached_property
     def registries(self) -> list[Registry]:

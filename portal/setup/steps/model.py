@@ -50,8 +50,10 @@ class ModelStep(SetupStep):
 
     def is_shown(self, state: SetupState) -> bool:
         """A project whose registry has only prompts skips this step."""
+        if not state.is_model_path or state.skips_registry:
+            return False
         prompts = state.project.artifacts.filter(kind=ArtifactKind.PROMPT)
-        return state.is_model_path and (bool(state.models) or not prompts.exists())
+        return bool(state.models) or not prompts.exists()
 
     def get_progress(self, state: SetupState) -> StepProgress:
         """Complete when one model is set up."""

@@ -3,6 +3,7 @@
 from typing import Any, Final
 
 from django import forms
+from django.urls import reverse
 
 from catalog.secrets.form_page import offer_secrets
 from catalog.secrets.models import SecretSource
@@ -29,12 +30,14 @@ class RegistryStep(SetupStep):
 
     def get_progress(self, state: SetupState) -> StepProgress:
         """Complete when a registry has been read."""
+        if not state.registries:
+            return _offer_to_skip(state)
         results = {row.sync.result for row in state.registries}
         is_done = SyncResult.SUCCEEDED in results or bool(state.models)
         return StepProgress(
             is_done,
             [f"{row.tracking_url}: {_describe_sync(row)}" for row in state.registries],
-            is_pending=bool(results) and not is_done,
+            is_pending=not is_done,
         )
 
     def get_form(self, state: SetupState, data: Any = None) -> forms.Form:
@@ -56,6 +59,17 @@ class RegistryStep(SetupStep):
         else:
             create_registry(state.project, DEFAULT_KIND, RegistrySpec(**fields), by=state.caller)
         return "Registry saved."
+
+
+def _offer_to_skip(state: SetupState) -> StepProgress:
+    """A pipeline can register the models of a service that Gatehouse cannot read."""
+    if state.skips_registry:
+        return StepProgress(is_optional=True)
+    url = reverse("portal:set-up", args=[state.project.slug])
+    if state.expects_registry:  # this step would open again
+        step = "pipeline" if state.has_reviewer else "people"
+        url = f"{url}?edit={step}#step-{step}"
+    return StepProgress(links=[(url, "Continue without a registry")])
 
 
 def _find_mlflow(state: SetupState) -> Registry | None:
