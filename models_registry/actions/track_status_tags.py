@@ -1,5 +1,6 @@
 """Track a worker's progress in writing a model's status tags."""
 
+from collections.abc import Collection
 from datetime import timedelta
 from typing import Final
 
@@ -42,6 +43,12 @@ def renew_status_tags(row: StatusTagSync) -> None:
 def mark_tags_written(version: ModelVersion) -> None:
     """Have the next sync read the version's tags, even from a registry whose lists have none."""
     ModelVersion.objects.filter(pk=version.pk).update(fingerprint="")
+
+
+@transaction.atomic(durable=True)
+def mark_status_tags_stale(model_ids: Collection[int]) -> None:
+    """Have a worker compare the models' tags again."""
+    StatusTagSync.objects.filter(model__in=model_ids).update(is_stale=True)
 
 
 @transaction.atomic(durable=True)

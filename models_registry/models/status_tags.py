@@ -15,7 +15,7 @@ class StatusTagSync(models.Model):
     fingerprint = models.CharField(max_length=32, blank=True)
     """Digest of the change requests that the tags reflect. Empty until a write has completed."""
     is_stale = models.BooleanField(default=False)
-    """Whether a sync saw the tags change, so that they must be compared again."""
+    """Whether someone else changed the tags, so that they must be compared again."""
     due_at = models.DateTimeField(default=timezone.now)
     """The earliest next attempt or, while leased, when the lease expires."""
     attempts = models.PositiveIntegerField(default=0)

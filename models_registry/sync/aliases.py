@@ -121,12 +121,6 @@ def find_environment_by_alias(model: RegisteredModel, alias: str) -> Environment
     )
 
 
-def get_last_alias_update(model: RegisteredModel, alias: str) -> AliasOrder | None:
-    """Return the latest order for the alias that reached MLflow or may have."""
-    orders = AliasOrder.objects.possibly_applied().filter(model=model, alias=alias)
-    return orders.order_by("-pk").first()
-
-
 def describe_pending_aliases(model: RegisteredModel) -> list[str]:
     """Return a message for each alias update that is pending or rejected. Runs one query."""
     newest = (

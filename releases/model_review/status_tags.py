@@ -19,6 +19,7 @@ from common.leases import LeaseLost
 from models_registry.actions.track_status_tags import (
     claim_status_tags,
     finish_status_tags,
+    mark_status_tags_stale,
     mark_tags_written,
     postpone_status_tags,
     renew_status_tags,
@@ -28,6 +29,7 @@ from models_registry.clients.connection import connect
 from models_registry.models import ModelVersion, RegisteredModel, Registry, StatusTagSync
 from models_registry.models.registry_kind import DEFAULT_KIND
 from models_registry.sync.identity import get_current_model_name
+from models_registry.sync.shared_aliases import find_copies
 from models_registry.sync.status_tags import (
     LINK_TAG,
     STATUS_TAG,
@@ -36,7 +38,7 @@ from models_registry.sync.status_tags import (
 )
 from releases.model_review.decision_tags import load_missed_decision_tags
 from releases.model_review.status import UNKNOWN, VersionStatus, load_version_statuses
-from releases.models import ChangeRequest
+from releases.models import ChangeRequest, StateItem
 
 NO_STATUS: Final = "not deployed"
 _DEPLOYED: Final = "deployed ("
@@ -127,30 +129,41 @@ def _write_tags(model: RegisteredModel, values: Mapping[int, str], row: StatusTa
     client = connect(model.registry)
     if not isinstance(client, AliasRegistry) or not (name := get_current_model_name(client, model)):
         return
-    remote = {
-        (version.number, version.created_at): version.tags for version in client.versions_of(name)
-    }
-
-    def update(version: ModelVersion, find_changes: _ChangeFinder) -> None:
-        tags = remote.get((version.number, version.registered_at))
-        if tags is None or not find_changes(tags):
-            return
-        renew_status_tags(row)
-        current = client.version(name, version.number)  # a list may have only the stored tags
-        if current is None or current.created_at != version.registered_at:
-            return
-        for key, text in find_changes(current.tags).items():
-            client.set_version_tag(name, version.number, key, text)
-        mark_tags_written(version)
-
+    writer = _TagWriter(client, name, row)
     versions = model.versions.only("model", "number", "registered_at", "artifact_version")
     for version in versions:
         value = values.get(version.artifact_version_id or 0)
-        update(version, partial(_find_status_changes, version, value))
+        writer.update(version, partial(_find_status_changes, version, value))
     # Last, so that a decision that the registry rejects does not delay the statuses.
     decisions = load_missed_decision_tags(model)
-    for version in versions.filter(pk__in=decisions):
-        update(version, partial(_find_differences, decisions[version.pk]))
+    for version in versions.filter(number__in=decisions):
+        writer.update(version, partial(_find_differences, decisions[version.number]))
+
+
+class _TagWriter:
+    """Lists a model's versions once, and requests only those whose tags seem to differ."""
+
+    def __init__(self, client: AliasRegistry, name: str, row: StatusTagSync) -> None:
+        self.client, self.name, self.row = client, name, row
+        self.listed_tags = {
+            (version.number, version.created_at): version.tags
+            for version in client.versions_of(name)
+        }
+
+    def update(self, version: ModelVersion, find_changes: _ChangeFinder) -> None:
+        listed = self.listed_tags.get((version.number, version.registered_at))
+        if listed is None or not find_changes(listed):
+            return
+        renew_status_tags(self.row)
+        current = self.client.version(self.name, version.number)  # a list may have old tags
+        if current is None or current.created_at != version.registered_at:
+            return
+        changes = find_changes(current.tags)
+        for key, text in changes.items():
+            self.client.set_version_tag(self.name, version.number, key, text)
+        mark_tags_written(version)
+        if _ends_deployed_status(current.tags, changes):
+            mark_status_tags_stale(_find_deployed_copies(version))
 
 
 def _find_status_changes(
@@ -172,6 +185,21 @@ def _find_status_changes(
 
 def _find_differences(wanted: Mapping[str, str], tags: Mapping[str, str]) -> dict[str, str]:
     return {key: text for key, text in wanted.items() if tags.get(key) != text}
+
+
+def _ends_deployed_status(tags: Mapping[str, str], changes: Mapping[str, str]) -> bool:
+    before = tags.get(STATUS_TAG, "")
+    return _DEPLOYED in before and _DEPLOYED not in changes.get(STATUS_TAG, before)
+
+
+def _find_deployed_copies(version: ModelVersion) -> list[int]:
+    """Return the IDs of the other projects' rows for the model, if they still run this version."""
+    versions = ModelVersion.objects.filter(
+        model__in=find_copies(version.model),
+        number=version.number,
+        artifact_version__in=StateItem.objects.deployed().values("version"),
+    )
+    return list(versions.values_list("model", flat=True))
 
 
 def _is_from_this_installation(tags: Mapping[str, str]) -> bool:

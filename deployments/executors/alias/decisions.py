@@ -8,9 +8,8 @@ from deployments.executors.port import PermanentError, PlannedStep, TransientErr
 from deployments.executors.work import Work
 from deployments.models import StepType
 from models_registry.models import ModelVersion
-from models_registry.sync.aliases import get_last_alias_update
 from models_registry.sync.identity import get_current_model_name
-from releases.model_review.decision_tags import build_approved_tags, build_replaced_tags
+from releases.model_review.decision_tags import build_decision_tags
 
 STEP: Final = PlannedStep(StepType.PROMOTE, "Write the decision to MLflow")
 MAX_WAIT: Final = timedelta(minutes=1)
@@ -38,12 +37,9 @@ def write_decisions(work: Work, alias: str) -> None:
 
 
 def _write_tags(work: Work, version: ModelVersion, alias: str) -> None:
-    previous = get_last_alias_update(version.model, alias)
+    tags_by_version = build_decision_tags(work.change_request, version, alias)
     with open_registry(version.model.registry) as client:
         name = get_current_model_name(client, version.model)
-        for key, value in build_approved_tags(work.change_request).items():
-            client.set_version_tag(name, version.number, key, value)
-        if previous is None or previous.version == version:
-            return
-        for key, value in build_replaced_tags(work.change_request).items():
-            client.set_version_tag(name, previous.version.number, key, value)
+        for number, tags in tags_by_version.items():
+            for key, value in tags.items():
+                client.set_version_tag(name, number, key, value)
