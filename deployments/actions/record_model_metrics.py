@@ -8,8 +8,9 @@ from django.db.models import Q
 from catalog.models import get_system_user
 from common.governance import Safeguard, governed
 from deployments.findings.model_metrics import update_metric_findings
-from models_registry.clients.base import RemoteMeasurements
+from models_registry.clients.base import AccessDenied, RegistryError, RemoteMeasurements
 from models_registry.models import ModelVersion
+from models_registry.models.problems import VersionProblem
 from models_registry.models.version import ModelVersionQuerySet
 from models_registry.sync.metric_updates import schedule_metric_refresh, store_measurements
 from models_registry.sync.plots import schedule_plot_import
@@ -32,7 +33,7 @@ def record_model_metrics(
     found: RemoteMeasurements | None,
     *,
     started_at: datetime,
-    error: str = "",
+    error: RegistryError | None = None,
 ) -> None:
     """Store one read, unless a later one is stored already. A failed read keeps the values."""
     rows = ModelVersion.objects.select_related("model__registry__project")
@@ -40,13 +41,13 @@ def record_model_metrics(
     last_check = row.metrics_checked_at
     if last_check and last_check > started_at and last_check != version.metrics_checked_at:
         return
-    has_new_status = bool(error) != bool(row.metrics_error)
+    has_new_status = _store_error(row, error)
     has_new_values = not error and row.metrics_read_at is None
     if not error:
         row.mlflow_model_id = version.mlflow_model_id
         has_new_values |= store_measurements(row, found, at=started_at, by=get_system_user())
         schedule_plot_import(row)
-    row.metrics_checked_at, row.metrics_error = started_at, error
+    row.metrics_checked_at = started_at
     if row.metrics_due_at == version.metrics_due_at:  # otherwise it was requested again meanwhile
         row.metrics_due_at = None
     row.save()
@@ -58,3 +59,17 @@ def record_model_metrics(
     mark_for_evaluation(affected)
     if has_new_values:
         update_metric_findings(row)
+
+
+def _store_error(row: ModelVersion, error: RegistryError | None) -> bool:
+    """Return whether the kind of result has changed. An outage does not end a denial."""
+    had_error = bool(row.metrics_error)
+    was_denied = row.has_problem(VersionProblem.ACCESS_DENIED)
+    if error is None:
+        row.set_message("metrics_error", "")
+        return had_error
+    if was_denied or isinstance(error, AccessDenied):
+        row.set_message("metrics_error", error.sentence, VersionProblem.ACCESS_DENIED)
+        return not was_denied
+    row.set_message("metrics_error", error.sentence)
+    return not had_error

@@ -141,6 +141,6 @@ def _read(version: ModelVersion) -> None:
             )
         found = fetch_measurements(client, version)
     except RegistryError as error:
-        record_model_metrics(version, None, started_at=started_at, error=error.sentence)
+        record_model_metrics(version, None, started_at=started_at, error=error)
     else:
         record_model_metrics(version, found, started_at=started_at)

@@ -47,6 +47,10 @@ class RegistryObjectNotVisible(RegistryRejected):
     """An object is missing or hidden from the account. Registries may not distinguish the two."""
 
 
+class AccessDenied(RegistryRejected):
+    """The account is valid, but lacks a privilege. Unlike an outage, this does not end by itself."""
+
+
 class NoModelAtSource(RegistryRejected):
     """A version was registered with a source that holds nothing, so clients cannot load it."""
 
@@ -260,7 +264,7 @@ class VersionMeasurementSource(Protocol):
         """Return the values of the version, or None if it is gone or is not that logged model."""
 
     def require_run_access(self, run_id: str) -> None:
-        """Raise ``RegistryRejected`` if the run is hidden, as opposed to deleted."""
+        """Raise ``AccessDenied`` if the run is hidden, as opposed to deleted."""
 
 
 @runtime_checkable

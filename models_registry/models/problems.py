@@ -12,7 +12,7 @@ from django.db.models.fields.json import KT
 from django.db.models.functions import Coalesce
 from django.db.models.lookups import Exact
 
-type MessageField = Literal["mismatch", "digest_sentence", "metric_remarks"]
+type MessageField = Literal["mismatch", "digest_sentence", "metric_remarks", "metrics_error"]
 
 
 class VersionProblem(StrEnum):
@@ -26,6 +26,8 @@ class VersionProblem(StrEnum):
     """At the last import attempt, the registry could not read the files itself."""
     SOURCE_GONE = "source_gone"
     UNCORRECTED_METRICS = "uncorrected_metrics"
+    ACCESS_DENIED = "access_denied"
+    """The account lacked a privilege to read the metrics, and no read has succeeded since."""
 
     @property
     def field(self) -> MessageField:
@@ -40,6 +42,7 @@ _FIELDS: Final[dict[VersionProblem, MessageField]] = {
     VersionProblem.STORE_ERROR: "digest_sentence",
     VersionProblem.SOURCE_GONE: "metric_remarks",
     VersionProblem.UNCORRECTED_METRICS: "metric_remarks",
+    VersionProblem.ACCESS_DENIED: "metrics_error",
 }
 _LEGACY_TEXTS: Final = {
     VersionProblem.UNREADABLE_FILES: "Cannot verify the files of",
@@ -59,7 +62,9 @@ _LEGACY_TEXTS: Final = {
 
 def is_in_legacy_message(problem: VersionProblem, message: str | list[str]) -> bool:
     """Return whether a message of 0.6.0 or earlier reports the problem."""
-    text = _LEGACY_TEXTS[problem]
+    text = _LEGACY_TEXTS.get(problem)
+    if text is None:
+        return False
     return str(message).startswith(text) if problem.field == "mismatch" else text in message
 
 

@@ -101,7 +101,7 @@ def fetch_measurements(client: ModelRegistry, row: ModelVersion) -> RemoteMeasur
     """Return the version's own metrics and parameters, or None if the registry has only the run's.
 
     Raises:
-        RegistryRejected: The account could read the run earlier, and may not any more.
+        AccessDenied: The account could read the run earlier, and may not any more.
     """
     if not isinstance(client, MeasurementSource):
         return None

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 
+from models_registry.models import ModelVersion
+from models_registry.models.problems import VersionProblem
 from releases.gates import Gate, GateItem, GateOutcome, GateReport
 from releases.gates.evaluate import combine_outcomes
 from releases.gates.measurements import digest_values
@@ -62,8 +64,9 @@ def require_current_metrics(
 ) -> GateFinding:
     """Make the result unknown until the metrics have been read once since the submission.
 
-    A later outage changes no result, so it invalidates no approval. During an outage, a model that the
-    request does not change is judged on its stored values.
+    A later outage changes no result, so it invalidates no approval. A lost privilege does, because
+    it can hide a failing value for any length of time. In both cases, a model that the request does not
+    change is judged on its stored values.
     """
     if evaluator is None or finding.item is None or not gate.reads_model_metrics:
         return finding
@@ -72,12 +75,14 @@ def require_current_metrics(
         return finding
     for record in evaluator.get_records(gate, finding.item.artifact_version):
         read_at, checked_at = record.metrics_read_at, record.metrics_checked_at
-        if not record.is_refreshable or (read_at and read_at >= request.requested_at):
+        is_denied = record.has_problem(VersionProblem.ACCESS_DENIED)
+        is_current = read_at and read_at >= request.requested_at and not is_denied
+        if is_current or not record.is_refreshable:
             continue
         is_pending = checked_at is None or checked_at < request.requested_at
         if read_at and not is_pending and evaluator.is_deployed(finding.item.artifact_version):
             continue
-        cause = "they are being read from MLflow" if is_pending else "MLflow could not be read"
+        cause = "they are being read from MLflow" if is_pending else explain_failed_read(record)
         outcome = GateOutcome(
             GateVerdict.INCONCLUSIVE,
             f"The latest metrics of {record} are unknown: {cause}.",
@@ -89,3 +94,10 @@ def require_current_metrics(
             outcome=outcome, is_pending=is_pending, code=Blocker.GATE_SOURCE_UNAVAILABLE
         )
     return finding
+
+
+def explain_failed_read(record: ModelVersion) -> str:
+    """Return why the last read of the version's metrics failed, as a clause."""
+    if record.has_problem(VersionProblem.ACCESS_DENIED):
+        return "the registry's account may not read them"
+    return "MLflow could not be read"

@@ -15,6 +15,7 @@ from releases.models import ValidationOutcome
 from releases.reasons import Reason, Risk
 from releases.reasons.findings import RiskFinding
 from releases.rules.gates.gate_finding import GateFinding
+from releases.rules.gates.model_metrics import explain_failed_read
 
 
 def find_missing_comparisons(
@@ -120,7 +121,7 @@ def _explain_unknown_metrics(record: ModelVersion) -> str:
         return "its registry is disabled" if record.mlflow_model_id else ""
     if record.has_problem(VersionProblem.SOURCE_GONE):
         return "its run is no longer readable"
-    return "MLflow could not be read" if record.metrics_error else ""
+    return explain_failed_read(record) if record.metrics_error else ""
 
 
 def _find_different_data(panel: ComparisonPanel) -> Iterator[Reason]:

@@ -2,6 +2,8 @@
 
 import pytest
 
+from catalog.models import get_system_user
+from deployments.actions.record_model_metrics import mark_metrics_due
 from deployments.delivery.references import build_reference
 from deployments.executors.alias.executor import EXECUTOR
 from deployments.findings.remediation import revert_drift
@@ -9,9 +11,12 @@ from deployments.live_state.rollback import roll_back
 from deployments.runner.model_metrics import refresh_due_metrics
 from models_registry.actions.request_sync import request_sync
 from models_registry.models import ModelVersion
+from releases.actions.reevaluate import reevaluate
+from releases.actions.submit import submit
 from tests import factories
 from tests.deployments.executors.gitops.scenario import turn
 from tests.models_registry.managed.scenario import MODEL, train
+from tests.models_registry.metrics.scenario import comparison_gate
 from tests.models_registry.registries.scenario import check
 from tests.models_registry.scenario import RegistryScenario
 from tests.support.mlflow_upstream import json_response
@@ -132,3 +137,29 @@ def test_decisions_are_written_once_the_registry_accepts_tags(team, fake_mlflow)
         "approved",
     ]
     assert team.get_decisions("change_request") == [first.label, second.label, third.label]
+
+
+def test_lost_privilege_blocks_an_approved_promotion(team, server):
+    """Unity Catalog has no metrics of a version without a logged model."""
+    team.scenario.policy("gated", team.scenario.production, gates=[comparison_gate()])
+    version = team.model_project.version(MODEL, 1)
+    release = team.scenario.create_release(version.artifact_version)
+    request = submit(release, team.scenario.production, reason="New.", by=factories.person("priya"))
+    request = read_metrics_again(team, request)
+    ModelVersion.objects.update(mlflow_model_id="")
+    server.revoked |= {("CAN READ", "experiments"), "sagemaker-mlflow:GetRun"}
+    assert (request.state, turn(request), request.state) == ("queued", None, "blocked")
+    assert "account may not read them" in request.blocking[0]
+
+    server.rules.append(lambda _: json_response({}, 503))
+    assert (read_metrics_again(team, request).state, team.champion) == ("blocked", None)
+
+    server.rules.clear()
+    server.revoked.clear()
+    assert (turn(read_metrics_again(team, request)).state, team.champion) == ("succeeded", 1)
+
+
+def read_metrics_again(team, request):
+    mark_metrics_due(ModelVersion.objects.filter(number=1))
+    refresh_due_metrics(team.model_project.registry.pk)
+    return reevaluate(request.number, by=get_system_user())

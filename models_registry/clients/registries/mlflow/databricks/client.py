@@ -13,6 +13,7 @@ from urllib.parse import quote
 
 from common.text_lists import join_first
 from models_registry.clients.base import (
+    AccessDenied,
     CredentialsRejected,
     PrivilegeReport,
     RegistryObjectNotVisible,
@@ -165,7 +166,7 @@ class UnityCatalogRegistry(PerModelRegistry):
         try:
             self.tracking.api.get("runs/get", {"run_id": run_id})
         except PrivilegeMissing as error:
-            raise RegistryRejected(
+            raise AccessDenied(
                 f"The account needs CAN READ on the run's experiment. {error.sentence}"
             ) from error
 

@@ -11,7 +11,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from common.aws import parse_credentials
-from models_registry.clients.base import CredentialsRejected, RegistryError
+from models_registry.clients.base import AccessDenied, CredentialsRejected, RegistryError
 from models_registry.clients.registries.mlflow.authentication import Authentication
 from models_registry.clients.registries.mlflow.errors import Failure
 from models_registry.clients.registries.sagemaker.calls import registry_errors
@@ -20,7 +20,7 @@ from models_registry.models.managed_service import ServerArn
 _ABOUT_KEY: Final = re.compile(r"token|signature|credential|access key", re.IGNORECASE)
 
 
-class ActionDenied(CredentialsRejected):
+class ActionDenied(CredentialsRejected, AccessDenied):
     """IAM denied an action. It decides for the whole server, so this hides no single object."""
 
 
