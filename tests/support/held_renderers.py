@@ -11,8 +11,14 @@ def _find_renderers():
     for children in Path("/proc/self/task").glob("*/children"):
         with suppress(OSError):
             for pid in children.read_text().split():
-                if "gatehouse-render-" in str(Path(f"/proc/{pid}/cwd").readlink()):
+                if _is_renderer(Path("/proc", pid)):
                     yield int(pid)
+
+
+def _is_renderer(process):
+    """A child that is stopped before its `exec` would block this process in `vfork` for good."""
+    has_started = (process / "cmdline").read_bytes() != Path("/proc/self/cmdline").read_bytes()
+    return has_started and "gatehouse-render-" in str((process / "cwd").readlink())
 
 
 @contextmanager
