@@ -48,7 +48,7 @@ class RegistryObjectNotVisible(RegistryRejected):
 
 
 class AccessDenied(RegistryRejected):
-    """The account is valid, but lacks a privilege. Unlike an outage, this does not end by itself."""
+    """The account is valid, but lacks a privilege. Unlike with an outage, waiting does not help."""
 
 
 class NoModelAtSource(RegistryRejected):
