@@ -34,6 +34,7 @@ from models_registry.sync.queue import enqueue_registry_sync
 from models_registry.sync.shared_aliases import cancel_alias_sharing
 
 MAX_PATTERNS = 50
+_QUOTES = ('"', "'", "`", "\u2018", "\u201c")
 
 
 @storable("RegistrySpec")
@@ -197,6 +198,8 @@ def validate_address(registry: Registry) -> None:
 
 def _validate_url(registry: Registry, field: str) -> None:
     url = getattr(registry, field)
+    if url.startswith(_QUOTES):
+        raise InvalidRegistry.for_field(field, "Enter the URL without quotes.")
     try:
         host = check_url(url)
         reject_metadata_ip(host)

@@ -106,6 +106,15 @@ def test_unsupported_uri_is_explained_in_the_settings(model_project, uri, messag
         model_project.change(tracking_url=uri)
 
 
+@pytest.mark.parametrize("quoted", ['"{}"', "'{}'", "\u201c{}\u201d"])
+@pytest.mark.parametrize(
+    "url", ["https://dbc-1.cloud.databricks.com", "https://mlflow.example.com"]
+)
+def test_quotes_around_a_url_are_named_as_the_cause(model_project, quoted, url):
+    with pytest.raises(InvalidRegistry, match="without quotes"):
+        model_project.change(tracking_url=quoted.format(url))
+
+
 def test_form_refuses_the_url_of_an_unsupported_service(model_project):
     assert "gatehouse register" in get_form_errors(model_project, "https://eastus.api.azureml.ms")
 
