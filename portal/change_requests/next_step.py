@@ -27,6 +27,7 @@ from releases.changes.responders import describe_who_can_deploy, describe_who_ca
 from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.contents.stored_summary import AuthorSource, get_summary
 from releases.context.dry_run import DryRunResult
+from releases.models import ChangeRequest
 from releases.reasons import Effect, Wait
 from releases.reasons.stored import get_reasons, get_unaccepted_risk
 from releases.states import RETRY_HINT, ChangeRequestState
@@ -129,13 +130,10 @@ def _describe_scheduled(detail: ChangeRequestDetail) -> NextStep:
 def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
     environment_name = detail.change_request.environment.name
     if blocker := find_request_ahead_in_queue(detail.change_request, at=timezone.now()):
-        text = f"{environment_name} runs one deployment at a time. Rollbacks and emergency changes go first."
-        if is_deployed_manually(detail.change_request):
-            text += f" If CR-{blocker} has started and will not finish, stop it on its page."
         return describe_wait_for_attempt(detail) or NextStep(
             tone="active",
             title=f"Queued behind CR-{blocker}",
-            text=text,
+            text=_explain_queue(detail.change_request, blocker),
             action_url=get_change_request_url(blocker),
             action_label=f"View CR-{blocker}",
         )
@@ -149,6 +147,16 @@ def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
             "automatically, one at a time."
         ),
     )
+
+
+def _explain_queue(request: ChangeRequest, blocker: int) -> str:
+    order = "Rollbacks and emergency changes go first."
+    if ChangeRequest.objects.filter(number=blocker, state=_State.CHECKING).exists():
+        return f"CR-{blocker} is still being checked. {order}"
+    text = f"{request.environment.name} runs one deployment at a time. {order}"
+    if is_deployed_manually(request):
+        text += f" If CR-{blocker} has started and will not finish, stop it on its page."
+    return text
 
 
 def _describe_quarantine(detail: ChangeRequestDetail) -> NextStep | None:

@@ -7,6 +7,7 @@ from deployments.live_state.rollback import roll_back
 from releases.actions.submit import submit
 from releases.actions.withdraw import withdraw
 from releases.api.change_request_queries import fetch_request_status
+from releases.changes.list_rows import get_change_request_url
 from releases.clearance import check_clearance
 from tests import factories
 from tests.deployments.scenario import run
@@ -37,6 +38,18 @@ def test_promotion_waits_for_the_check(scenario, promotion, kind):
     status = fetch_request_status(promotion.number, caller=factories.person("priya"))
     assert check_clearance(promotion).blocked_by == status.blocked_by == urgent.number
     assert run(scenario.complete_dry_run(urgent.number)).state == "succeeded"
+
+
+def test_page_says_that_the_request_ahead_is_being_checked(scenario, promotion, client):
+    client.force_login(factories.person("priya"))
+    url = get_change_request_url(promotion.number)
+    rollback = submit_without_dry_run(scenario, "rollback")
+    assert f"{rollback.label} is still being checked." in client.get(url).text
+
+    scenario.complete_dry_run(rollback.number)
+    page = client.get(url).text
+    assert f"Queued behind {rollback.label}" in page
+    assert "still being checked" not in page
 
 
 def test_promotion_starts_once_the_rollback_is_withdrawn(scenario, promotion):
