@@ -128,7 +128,10 @@ class Blocker(ReasonCode):
     )
     TARGET_UNAVAILABLE = (
         "target_unavailable",
-        "The deployment target did not respond to the dry run. Gatehouse retries.",
+        (
+            "The deployment target did not respond to a dry run. Gatehouse retries. For 30 seconds after "
+            "a failure, the environment's other requests get the same result without a new attempt."
+        ),
     )
     GATE_FAILED = (
         "gate_failed",
