@@ -7,7 +7,7 @@ from catalog.actions.update_environment import update_environment
 from catalog.models import ConfigChange
 from deployments.targets.connection_test import run_pending_test
 from tests import factories
-from tests.deployments.targets.watched import read
+from tests.deployments.targets.watched import read, renew_readings
 from tests.portal.pages.test_setup import get_next_step, page_text
 from tests.support.form_values import get_form_values
 from tests.support.oci_registry import get_registry, requires_registry, unique_path
@@ -62,6 +62,7 @@ def test_release_is_adopted_with_its_registry_and_model_value(project, step, sou
 
     step("policy")
     assert get_next_step(step("people", members="sofia", reviewer="priya")) == "import"
+    renew_readings()
     assert "production: CR-" in page_text(step("import"))
     imported = project.change_requests.get()
     names = set(imported.release.artifact_versions.values_list("artifact__name", flat=True))

@@ -1,5 +1,7 @@
 """Helpers for tests of watched targets and imports on the sandbox cluster."""
 
+from django.utils import timezone
+
 from deployments.actions.import_live_state import import_live_state
 from deployments.clients.cluster import Workload
 from deployments.models import TargetTest
@@ -47,6 +49,11 @@ def read(target):
     queue_connection_test(target)
     run_pending_test(target.pk)
     return TargetTest.objects.get(target=target)
+
+
+def renew_readings():
+    """An import waits for a worker to replace an inventory that is ten seconds old, and none runs."""
+    TargetTest.objects.update(asked_at=timezone.now())
 
 
 def submit_import(scenario, target):

@@ -14,7 +14,7 @@ from tests import factories
 from tests.deployments.conftest import api
 from tests.deployments.delivery.scenario import observe
 from tests.deployments.scenario import NAMESPACE, run
-from tests.deployments.targets.watched import start
+from tests.deployments.targets.watched import renew_readings, start
 from tests.portal.pages.test_setup import get_next_step, page_text, set_up
 from tests.support.api_clients import create_api_client
 
@@ -34,6 +34,7 @@ def project(set_up, api):
     page = set_up("people", members="tom", reviewer="priya")
     assert get_next_step(page) == "import"
     assert "production: runs redis:1.0, web:1.0, worker:1.0." in page_text(page)
+    renew_readings()
     return project
 
 
@@ -77,6 +78,7 @@ def test_imported_workloads_are_the_starting_state_in_the_change_report(
 
     monkeypatch.setattr(UnboundWorkloadFinding, "grace_period", timedelta())
     assert len(observe()) == len(list_outside_changes()) == 3
+    renew_readings()
     set_up("import")
     complete(project.change_requests.get())
     start(api, "miner")
