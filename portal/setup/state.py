@@ -3,6 +3,7 @@
 from collections import defaultdict
 from dataclasses import dataclass
 from functools import cached_property
+from typing import Final
 
 from django.db.models import Exists, OuterRef
 
@@ -35,6 +36,9 @@ from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.rule_groups import group_rules_by_condition
 from releases.states import ACTIVE_STATES, ChangeRequestState
 
+NO_REGISTRY: Final = "no-registry"
+"""The query parameter that carries the choice to continue without a registry from step to step."""
+
 
 @dataclass
 class SetupState:
@@ -44,12 +48,15 @@ class SetupState:
     caller: User
     permissions: ProjectPermissions
     chose_model_path: bool = False
+    chose_no_registry: bool = False
     chosen_model: str = ""
     """The ID of the model to set up, if the user selected one."""
 
     @cached_property
     def is_model_path(self) -> bool:
-        return self.chose_model_path or bool(self.registries) or self.expects_registry
+        if self.chose_model_path or self.chose_no_registry:
+            return True
+        return bool(self.registries) or self.expects_registry
 
     @property
     def expects_registry(self) -> bool:
@@ -58,8 +65,10 @@ class SetupState:
 
     @property
     def skips_registry(self) -> bool:
-        """Whether the user has set up a pipeline instead, which can register models too."""
-        return not (self.registries or self.chose_model_path) and self.has_ci_credential
+        """Whether a pipeline registers the models instead."""
+        if self.registries or self.chose_model_path:
+            return False
+        return self.chose_no_registry or self.has_ci_credential
 
     @cached_property
     def registries(self) -> list[Registry]:

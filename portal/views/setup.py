@@ -17,7 +17,7 @@ from catalog.views.projects import ProjectPage
 from deployments.observation.location import is_observed
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from portal.setup.registry import get_setup_steps
-from portal.setup.state import SetupState
+from portal.setup.state import NO_REGISTRY, SetupState
 from portal.setup.step import OneTimeResult, SetupStep
 
 
@@ -33,6 +33,7 @@ class SetupPage(ProjectPage):
             self.caller,
             self.permissions,
             chose_model_path="model" in self.request.GET or self.kwargs.get("step") == "registry",
+            chose_no_registry=NO_REGISTRY in self.request.GET,
             chosen_model=self.request.POST.get("model") or self.request.GET.get("model", ""),
         )
 
@@ -71,6 +72,7 @@ class SetupPage(ProjectPage):
                     "is_next": step is current_step,
                     "may": self.can_complete(step) and not self.project.archived_at,
                     "form": step.get_form(state),
+                    "action": self.build_url("portal:set-up-step", step.name),
                 }
                 for step, progress in statuses
             ],
@@ -92,7 +94,12 @@ class SetupPage(ProjectPage):
         }
 
     def get_success_url(self) -> str:
-        return reverse("portal:set-up", args=[self.project.slug])
+        return self.build_url("portal:set-up")
+
+    def build_url(self, route: str, *args: str) -> str:
+        """Return a URL of the wizard that keeps the choice to continue without a registry."""
+        query = {NO_REGISTRY: ""} if NO_REGISTRY in self.request.GET else None
+        return reverse(route, args=[self.project.slug, *args], query=query)
 
 
 class SubmitSetupStep(PreviewMixin, CredentialAction, SetupPage):

@@ -59,7 +59,7 @@ class PipelineStep(SetupStep):
                 messages=["The first build has arrived."],
                 links=[(page, "View pipeline")],
             )
-        if state.is_model_path and not state.has_ci_credential:
+        if state.is_model_path and not (state.has_ci_credential or state.skips_registry):
             message = "Optional. A model from a registry needs no pipeline, but code does."
             return StepProgress(messages=[message] if state.policies else [], is_optional=True)
         if not state.has_ci_credential:

@@ -8,7 +8,7 @@ import pytest
 
 from catalog.models import ArtifactVersion
 from models_registry.clients.registries.mlflow.limits import CI_RECIPE
-from releases.models import Evidence
+from releases.models import Evidence, Release
 from tests import factories
 from tests.integrations.cli.test_client import CLIENT
 from tests.models_registry.integrity.scenario import deploy, open_environment
@@ -65,13 +65,15 @@ def test_recipe_for_unsupported_services_registers_a_model_with_metrics(live_ser
     (tmp_path / "metrics.json").write_text('{"accuracy": 0.9}')
     values = {"NAME": "churn", "VERSION": "7", "URI": "azureml://models/churn/7"}
     command = [values.get(word, word) for word in CI_RECIPE.partition("gatehouse ")[2].split()]
-    token = factories.token(factories.person("priya"), ["read", "artifacts"])
+    token = factories.token(factories.person("priya"), ["read", "artifacts", "releases"])
     variables = {"GATEHOUSE_URL": live_server.url, "GATEHOUSE_PROJECT": "credit"}
-    result = subprocess.run(
-        [sys.executable, "-I", CLIENT, *command], env={**variables, "GATEHOUSE_TOKEN": token},
-        cwd=tmp_path, capture_output=True, text=True, check=False, timeout=100,
-    )  # fmt: skip
-    assert result.returncode == 0, result.stderr
+    for arguments in (command, ["release", "--version", "1.0.0", "--reuse", "churn=7"]):
+        result = subprocess.run(
+            [sys.executable, "-I", CLIENT, *arguments], env={**variables, "GATEHOUSE_TOKEN": token},
+            cwd=tmp_path, capture_output=True, text=True, check=False, timeout=100,
+        )  # fmt: skip
+        assert result.returncode == 0, result.stderr
     version = ArtifactVersion.objects.get()
     assert (version.artifact.kind, version.uri) == ("model", values["URI"])
     assert Evidence.objects.get().kind == "metrics"
+    assert Release.objects.get().artifact_versions.get() == version
