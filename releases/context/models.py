@@ -29,6 +29,8 @@ from releases.model_review.comparison.comparison import ModelVersionComparison, 
 from releases.model_review.comparison.evaluation import ComparisonEvaluator
 from releases.model_review.comparison.pages import is_comparable
 from releases.model_review.comparison.panel import ComparisonPanel, build_comparison_panel
+from releases.model_review.comparison.past_version_data import load_past_version_data
+from releases.model_review.comparison.summary import get_decision_time
 from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
 from releases.model_review.signatures import CODE_KINDS, SignatureChange, compare_signatures
 from releases.models import ChangeRequest, Evidence
@@ -115,7 +117,7 @@ class ModelFacts(FactGroup):
         """Each model beside its champion."""
         change, comparisons = self._change, []
         for version in filter(is_comparable, change.versions):
-            data = self._version_data
+            data = self._compared_data
             serving = self.champions.get((change.environment.pk, version.artifact_id))
             champion = data[serving.version.pk] if serving else None
             is_past = change.deployment_id is not None
@@ -193,11 +195,22 @@ class ModelFacts(FactGroup):
     def _version_data(self) -> Mapping[int, ModelVersionData]:
         return self._load_version_data(self._change.at)
 
+    @fact
+    def _compared_data(self) -> Mapping[int, ModelVersionData]:
+        """A closed request keeps the values that it ended with."""
+        request = self._change.change_request
+        if request.is_final and (ended_at := get_decision_time(request, ())):
+            return load_past_version_data(self._with_champions, at=ended_at)
+        return self._version_data
+
+    @property
+    def _with_champions(self) -> list[ArtifactVersion]:
+        return [*self._change.versions, *(row.version for row in self.champions.values())]
+
     def _load_version_data(self, at: datetime) -> Mapping[int, ModelVersionData]:
         gates = self._change.gates.definitions
         kinds = {gate.evidence for gate in gates if gate.compare and gate.evidence}
-        champions = [champion.version for champion in self.champions.values()]
-        return load_version_data([*self._change.versions, *champions], at=at, kinds=kinds)
+        return load_version_data(self._with_champions, at=at, kinds=kinds)
 
     def _with_deployed(self, versions: Iterable[ArtifactVersion]) -> list[int]:
         deployed = self._change.applied_ids

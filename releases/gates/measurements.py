@@ -175,7 +175,7 @@ def pair_measurements(
     replaced = tuple(value for value in hidden if value is not None)
     return [
         (
-            row if row.is_from_registry else replace(row, earlier=replaced),
+            row if row.is_from_registry else replace(row, earlier=(*row.earlier, *replaced)),
             _find_counterpart(row, champion),
         )
         for row in counted

@@ -4,11 +4,12 @@ The expression must be true for each dataset. A metric that was not measured on 
 from a report or another dataset, so that one expression can combine accuracy and latency.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import cached_property
+from typing import Any
 
 from releases.gates.evaluate import combine_outcomes
 from releases.gates.gate import METRICS_KIND, Gate, GateItem, GateOutcome, GateReport
@@ -64,6 +65,8 @@ class RegistryMetricCheck:
 
     def find_replaced_failures(self, evaluate: Evaluate) -> Iterator[ReplacedFailure]:
         """Yield the earlier values with which the gate, which passes now, would fail."""
+        if self.reports:
+            yield from self._find_failures_in_replaced_reports(evaluate)
         for values in replace(self, has_manual_reports=True)._by_dataset:  # noqa: SLF001 -- the same class
             for name, row in values.items():
                 current = self._get_replacement(name, row) or row
@@ -71,6 +74,23 @@ class RegistryMetricCheck:
                     reports = self._build_reports({**values, name: replace(row, value=value)})
                     if evaluate(reports).outcome == self.gate.failure_verdict:
                         yield ReplacedFailure(current, value)
+
+    def _find_failures_in_replaced_reports(self, evaluate: Evaluate) -> Iterator[ReplacedFailure]:
+        read = get_referenced_fields(self.gate.expression, "evidence")
+        for key in self.measures:
+            path = key[0].split(".")
+            if read is not None and path[0] not in read:
+                continue
+            for row in self.measures.get(key, self.gate.dataset):
+                if row.is_from_registry:
+                    continue
+                for value in row.earlier:
+                    reports = [
+                        replace(report, facts=_replace_fact(report.facts, path, float(value)))
+                        for report in self._build_reports({})
+                    ]
+                    if evaluate(reports).outcome == self.gate.failure_verdict:
+                        yield ReplacedFailure(row, value)
 
     def _get_replacement(self, name: str, row: MetricMeasurement) -> MetricMeasurement | None:
         """Return the value of a report from CI, which replaces a registry value without a dataset."""
@@ -129,6 +149,14 @@ class RegistryMetricCheck:
             )
             for report in reports
         ]
+
+
+def _replace_fact(facts: Mapping[str, Any], path: Sequence[str], value: float) -> Mapping[str, Any]:
+    """Return the facts with another value at the path, if they have one there."""
+    name, *rest = path
+    if name not in facts or isinstance(facts[name], Mapping) != bool(rest):
+        return facts
+    return {**facts, name: _replace_fact(facts[name], rest, value) if rest else value}
 
 
 def get_fact_names(metric: str) -> set[str]:

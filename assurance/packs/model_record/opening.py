@@ -1,18 +1,16 @@
 """The models that a pack's PDF opens with, as they were when their change was decided."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 from datetime import datetime
 from itertools import islice
 from typing import Final, NamedTuple
-
-from django.db.models import Q
 
 from assurance.packs.model_record.files import ModelRecord
 from assurance.packs.scope import PackScope
 from catalog.models import ArtifactKind, ArtifactVersion
 from models_registry.inventory.models import InventoryModel
 from releases.model_review.comparison.comparison import compare_versions
+from releases.model_review.comparison.past_version_data import load_past_version_data
 from releases.model_review.comparison.summary import (
     ModelSummary,
     get_decision_time,
@@ -20,10 +18,8 @@ from releases.model_review.comparison.summary import (
 )
 from releases.model_review.comparison.version_data import (
     ModelVersionData,
-    is_conclusive,
-    load_version_data,
 )
-from releases.models import Approval, ApprovalDecision, ChangeKind, ChangeRequest, Evidence
+from releases.models import Approval, ApprovalDecision, ChangeKind, ChangeRequest
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import OPEN_STATES
 
@@ -128,16 +124,4 @@ def _list_approvers(
 
 
 def _load_data(version: ArtifactVersion, at: datetime) -> ModelVersionData:
-    data = load_version_data([version], at=at)[version.pk]
-    reports = (
-        Evidence.objects.about_content([version.pk])
-        .without_monitoring()
-        .valid(at)
-        .filter(Q(replaced_by=None) | Q(replaced_by__added_at__gt=at), added_at__lte=at)
-    )
-    return replace(
-        data,
-        metrics=list(filter(is_conclusive, reports.filter(kind="metrics"))),
-        fairness=list(filter(is_conclusive, reports.filter(kind="fairness"))),
-        registry_metrics=data.record.get_metrics_at(at) if data.record else None,
-    )
+    return load_past_version_data([version], at=at)[version.pk]

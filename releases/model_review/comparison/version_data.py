@@ -1,13 +1,15 @@
 """Load the training metadata and measurements of artifact versions."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 from functools import cached_property
 from itertools import chain
 from typing import Any, Final
 
-from django.db.models import OuterRef, QuerySet, Subquery
+from django.db.models import OuterRef, Q, QuerySet, Subquery
 from django.utils import timezone
 
 from catalog.models import ArtifactKind, ArtifactVersion
@@ -38,6 +40,8 @@ class ModelVersionData:
     metrics: Sequence[Evidence] = ()
     fairness: Sequence[Evidence] = ()
     """The latest report of each name, newest first. The same applies to ``metrics``."""
+    replaced_metrics: Sequence[Evidence] = ()
+    """The metrics reports that later ones replaced."""
     data: Sequence[Evidence] = ()
     """Reports on the training data: dvc.lock files and dataset reports."""
     other_reports: Mapping[str, Sequence[Evidence]] = field(default_factory=dict)
@@ -118,8 +122,9 @@ class ModelVersionData:
         )
 
     def _iter_report_measures(self) -> Iterator[MetricMeasurement]:
+        replaced = self._collect_replaced_values()
         for report in self.metrics:
-            texts = {name: text for name, text in report.facts.items() if isinstance(text, str)}
+            texts = _get_texts(report)
             for name, value in _iter_numbers(report.facts):
                 yield MetricMeasurement(
                     name,
@@ -129,7 +134,17 @@ class ModelVersionData:
                     dataset=texts.get("dataset", ""),
                     report=report.name,
                     environment=texts.get("environment", ""),
+                    earlier=_get_extremes(replaced[name, texts.get("dataset", "")] - {value}),
                 )
+
+    def _collect_replaced_values(self) -> Mapping[tuple[str, str], set[float]]:
+        """Return the values of the replaced metrics reports, by metric and dataset."""
+        values: dict[tuple[str, str], set[float]] = defaultdict(set)
+        for report in self.replaced_metrics:
+            dataset = _get_texts(report).get("dataset", "")
+            for name, value in _iter_numbers(report.facts):
+                values[name, dataset].add(value)
+        return values
 
     def _iter_slice_measures(self) -> Iterator[MetricMeasurement]:
         for report in self.fairness:
@@ -209,12 +224,14 @@ def load_version_data(
     by_version = {record.artifact_version_id: record for record in _load_records(ids)}
     rows = _load_reports(ids, [*_KINDS, *kinds])
     reports = group_by_version(row for row in rows if _is_usable(row, at))
+    replaced = group_by_version(row for row in rows if row.replaced_by_id)
     return {
         version.pk: ModelVersionData(
             version=version,
             record=by_version.get(version.pk),
             metrics=reports[version.pk, "metrics"],
             fairness=reports[version.pk, "fairness"],
+            replaced_metrics=replaced[version.pk, "metrics"],
             other_reports={kind: reports[version.pk, kind][::-1] for kind in kinds},
             data=[report for kind in DATA_KINDS for report in reports[version.pk, kind]],
         )
@@ -224,12 +241,24 @@ def load_version_data(
 
 def _is_usable(row: Evidence, at: datetime | None) -> bool:
     """Return whether the report is usable. An expired report does not fall back to an older one."""
+    if row.replaced_by_id:
+        return False
     return is_conclusive(row) and (at is None or row.valid_until is None or row.valid_until > at)
 
 
 def is_conclusive(row: Evidence) -> bool:
     """Return whether the report passed or failed, as opposed to being an error or inconclusive."""
     return row.outcome not in {EvidenceOutcome.ERROR, EvidenceOutcome.INCONCLUSIVE}
+
+
+def _get_texts(report: Evidence) -> dict[str, str]:
+    return {name: text for name, text in report.facts.items() if isinstance(text, str)}
+
+
+def _get_extremes(values: Collection[float]) -> tuple[Decimal, ...]:
+    if not values:
+        return ()
+    return tuple(map(float_to_decimal, sorted({min(values), max(values)})))
 
 
 def _iter_numbers(facts: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, float]]:
@@ -250,5 +279,5 @@ def _load_records(ids: list[int]) -> QuerySet[ModelVersion]:
 
 @compiled_query()
 def _load_reports(ids: list[int], kinds: list[str]) -> QuerySet[Evidence]:
-    reports = Evidence.objects.current().without_monitoring().with_labels().about_content(ids)
-    return reports.filter(kind__in=kinds).order_by("-id")
+    reports = Evidence.objects.without_monitoring().with_labels().about_content(ids)
+    return reports.filter(Q(replaced_by=None) | Q(kind="metrics"), kind__in=kinds).order_by("-id")

@@ -292,7 +292,7 @@ class Risk(ReasonCode):
     )
     REPLACED_METRIC = (
         "replaced_metric",
-        "A metric replaced an earlier value with which a gate fails.",
+        "A metric replaced an earlier value with which a gate fails, in the registry or in a report.",
         *_READ_MODEL,
     )
     UNKNOWN_METRICS = (

@@ -25,9 +25,9 @@ def add_registry_metrics(
     evaluator: ComparisonEvaluator,
     evaluate: Evaluate,
 ) -> GateFinding:
-    """Evaluate an expression gate again if the registry has any of the metrics that it reads."""
+    """Evaluate an expression gate again with the registry's metrics, and with replaced values."""
     data = evaluator.version_data[finding.item.artifact_version_id] if finding.item else None
-    if data is None or data.record is None:
+    if data is None or not (data.record or data.replaced_metrics):
         return finding
     check = RegistryMetricCheck(
         gate, item, reports, data.measures, evaluator.has_manual_reports(data)
@@ -36,7 +36,8 @@ def add_registry_metrics(
     if outcome.outcome == GateVerdict.PASS:
         finding = finding._replace(replaced_failures=tuple(check.find_replaced_failures(evaluate)))
     if not check.measurements:
-        if reports or gate.needs_uploaded_report or not data.record.is_refreshable:
+        is_refreshable = data.record and data.record.is_refreshable
+        if reports or gate.needs_uploaded_report or not is_refreshable:
             return finding
         remedy = (
             f"{finding.outcome.satisfied_by} {suggest_logging('the values', is_alternative=True)}"
