@@ -4,6 +4,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from django.core.exceptions import ValidationError
 from django.db import transaction
 
 from audit.recording.record import record
@@ -12,7 +13,8 @@ from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_row
 from catalog.db.validation import apply_changes
 from catalog.errors import InvalidInput
-from catalog.models import Project, User
+from catalog.models import ArtifactKind, Project, User
+from catalog.models.artifact import ARTIFACT_NAME_VALIDATOR
 from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 
@@ -39,6 +41,8 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
     file: str = "",
     files: Sequence[str] = (),
     other_images: Sequence[str] = (),
+    model: str = "",
+    is_model_only: bool = False,
     by: User,
 ) -> Project:
     """Save the values. They take effect only when someone copies the pipeline to the repository.
@@ -47,6 +51,8 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
         file: the pipeline's file; empty for the CI system's usual one.
         files: the repository's files that build and deploy. They count like source paths.
         other_images: the project's images that the pipeline does not build, such as imported sidecars.
+        model: the name of a model that the pipeline downloads and registers.
+        is_model_only: whether the pipeline builds nothing but that model.
 
     Raises:
         NotPermitted: without ``manage_service_accounts``.
@@ -77,6 +83,7 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
             "Enter an s3://, gs:// or https:// URL without credentials, or an absolute "
             "folder without spaces.",
         )
+    _validate_model(project, model)
     values: dict[str, object] = {
         "system": system,
         "running_version": running_version,
@@ -85,6 +92,7 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
     }
     values |= {name: value for name, value in optional.items() if value}
     values |= {"other_images": sorted(other_images)} if other_images else {}
+    values |= {"model": model, "is_model_only": is_model_only} if model else {}
     # No file is removed, because its authors could then approve.
     all_files = clean_paths("files", sorted({*project.pipeline_files, *files}))
     if changed := apply_changes(
@@ -99,3 +107,16 @@ def set_pipeline_settings(  # noqa: PLR0913 -- one argument per field
             changed=changed,
         )
     return project
+
+
+def _validate_model(project: Project, name: str) -> None:
+    if not name:
+        return
+    try:
+        ARTIFACT_NAME_VALIDATOR(name)
+    except ValidationError as error:
+        raise InvalidInput.for_field("model", error.messages[0]) from error
+    if project.artifacts.filter(name=name).exclude(kind=ArtifactKind.MODEL).exists():
+        raise InvalidInput.for_field(
+            "model", f"The artifact {name} is not a model. Choose another name."
+        )

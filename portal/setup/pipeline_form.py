@@ -101,7 +101,7 @@ class PipelineForm(forms.Form):
         self.project = state.project
         if not (state.reads_code_reviews or self.initial.get("branch")):
             del self.fields["branch"]
-        elif not self.initial:
+        elif not self.initial.get("system"):
             self.fields["branch"].initial = "main"
         if state.project.source_paths or not state.permissions.has(Permission.MANAGE_PROJECT):
             del self.fields["source_paths"]
@@ -123,7 +123,11 @@ class PipelineForm(forms.Form):
                 required=False,
                 help_text="The current token stays valid until it expires or you revoke it.",
             )
-        self._add_image_fields(state)
+        if self.initial.get("is_model_only"):
+            del self.fields["build_output"]
+            self.fields.pop("build_store", None)
+        else:
+            self._add_image_fields(state)
 
     def _add_image_fields(self, state: SetupState) -> None:
         """Ask for workloads before the first build; otherwise its change request would be blocked."""
@@ -169,6 +173,8 @@ class PipelineForm(forms.Form):
             raise forms.ValidationError(f"Enter at most {MAX_IMAGES} images.")
         for name in names:
             ARTIFACT_NAME_VALIDATOR(name)
+            if name == self.initial.get("model"):
+                raise forms.ValidationError(f"{name} is the model's name. Choose another.")
         return names
 
     def clean_workload(self) -> list[Workload]:

@@ -3,7 +3,6 @@
 from collections import defaultdict
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Final
 
 from django.db.models import Exists, OuterRef
 
@@ -36,9 +35,6 @@ from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.rule_groups import group_rules_by_condition
 from releases.states import ACTIVE_STATES, ChangeRequestState
 
-NO_REGISTRY: Final = "no-registry"
-"""The query parameter that carries the choice to continue without a registry from step to step."""
-
 
 @dataclass
 class SetupState:
@@ -54,7 +50,7 @@ class SetupState:
 
     @cached_property
     def is_model_path(self) -> bool:
-        if self.chose_model_path or self.chose_no_registry:
+        if self.chose_model_path or self.chose_no_registry or self.pipeline_model:
             return True
         return bool(self.registries) or self.expects_registry
 
@@ -65,10 +61,15 @@ class SetupState:
 
     @property
     def skips_registry(self) -> bool:
-        """Whether a pipeline registers the models instead."""
+        """Whether the pipeline registers the model instead."""
         if self.registries or self.chose_model_path:
             return False
-        return self.chose_no_registry or self.has_ci_credential
+        return self.chose_no_registry or bool(self.pipeline_model)
+
+    @property
+    def pipeline_model(self) -> str:
+        """The name of the model that the pipeline registers, if any."""
+        return str(self.project.pipeline_settings.get("model", ""))
 
     @cached_property
     def registries(self) -> list[Registry]:

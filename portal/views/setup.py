@@ -17,7 +17,7 @@ from catalog.views.projects import ProjectPage
 from deployments.observation.location import is_observed
 from integrations.ci_identity.pipelines.snippet import build_snippet
 from portal.setup.registry import get_setup_steps
-from portal.setup.state import NO_REGISTRY, SetupState
+from portal.setup.state import SetupState
 from portal.setup.step import OneTimeResult, SetupStep
 
 
@@ -28,13 +28,14 @@ class SetupPage(ProjectPage):
 
     def get_state(self) -> SetupState:
         """Return the project's current configuration."""
+        query, step = self.request.GET, self.kwargs.get("step")
         return SetupState(
             self.project,
             self.caller,
             self.permissions,
-            chose_model_path="model" in self.request.GET or self.kwargs.get("step") == "registry",
-            chose_no_registry=NO_REGISTRY in self.request.GET,
-            chosen_model=self.request.POST.get("model") or self.request.GET.get("model", ""),
+            chose_model_path="model" in query or step == "registry",
+            chose_no_registry="no-registry" in query or step == "pipeline-model",
+            chosen_model=self.request.POST.get("model") or query.get("model", ""),
         )
 
     def can_complete(self, step: SetupStep) -> bool:
@@ -72,7 +73,6 @@ class SetupPage(ProjectPage):
                     "is_next": step is current_step,
                     "may": self.can_complete(step) and not self.project.archived_at,
                     "form": step.get_form(state),
-                    "action": self.build_url("portal:set-up-step", step.name),
                 }
                 for step, progress in statuses
             ],
@@ -94,12 +94,7 @@ class SetupPage(ProjectPage):
         }
 
     def get_success_url(self) -> str:
-        return self.build_url("portal:set-up")
-
-    def build_url(self, route: str, *args: str) -> str:
-        """Return a URL of the wizard that keeps the choice to continue without a registry."""
-        query = {NO_REGISTRY: ""} if NO_REGISTRY in self.request.GET else None
-        return reverse(route, args=[self.project.slug, *args], query=query)
+        return reverse("portal:set-up", args=[self.project.slug])
 
 
 class SubmitSetupStep(PreviewMixin, CredentialAction, SetupPage):

@@ -6,4 +6,4 @@ def confirm(response, **options):
     if "preview" not in (response.context or ()):
         return response
     data = dict(response.context["fields"], confirmed=response.context["preview"].digest)
-    return response.client.post(response.wsgi_request.get_full_path(), data, **options)
+    return response.client.post(response.request["PATH_INFO"], data, **options)

@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from catalog.models import Environment
@@ -133,20 +134,43 @@ def _build(plan: PipelinePlan, *, during_outage: str) -> Iterator[str]:
         yield handle_outage
     yield f"if [ ! -s gatehouse ] || ! {_CLI} can-skip-build; then"
     yield from (f"  {command}" for command in remove_old_builds(plan))
+    if plan.model:
+        yield f"  rm -rf {plan.model_folder}"
     yield "  ./build.sh  # your build and tests"
     if builds_during_outage:
         yield f"  {handle_outage}"
     upload = f' --upload "{plan.shell_build_store}"' if plan.build_store else ""
-    for output, image in zip(plan.outputs, plan.images or [""], strict=True):
+    for output, image in zip_longest(plan.outputs, plan.images):
         reports = f"reports/{image}/*" if len(plan.images) > 1 else "reports/*"
         options = (["--name", image] if image else []) + (
             ["--report", reports] if plan.reports else []
         )
         yield f"  {_CLI} register {output} {shlex.join([*options, '--rebuild'])}{upload}"
-    # An imported chart or image can have the same version as the build.
-    named = plan.images if plan.has_other_content else []
-    names = [word for image in named for word in ("--artifact", image)]
-    yield f"  {_CLI} {shlex.join(['release', *names])}\nfi"
+    yield from (f"  {command}" for command in _register_model(plan))
+    yield f"  {_CLI} {shlex.join(['release', *_select_artifacts(plan)])}\nfi"
+
+
+def _register_model(plan: PipelinePlan) -> list[str]:
+    """The model gets the build's version, so that the release includes it."""
+    if not plan.model:
+        return []
+    folder = plan.model_folder
+    return [
+        f"model_uri=$(cat {folder}/uri.txt)",
+        (
+            f'{_CLI} register {folder}/files --kind model --name {plan.model} --uri "$model_uri" '
+            f"--report {folder}/metrics.json --report-kind metrics --rebuild"
+        ),
+    ]
+
+
+def _select_artifacts(plan: PipelinePlan) -> list[str]:
+    """An imported chart or image can have the same version as the build."""
+    has_unnamed_output = len(plan.outputs) > len(plan.images)
+    if has_unnamed_output or not plan.has_other_content:
+        return []
+    names = filter(None, [*plan.images, plan.model])
+    return [word for name in names for word in ("--artifact", name)]
 
 
 def _build_and_request(plan: PipelinePlan, export: str) -> Iterator[str]:
@@ -194,7 +218,7 @@ def _detect_outage(environment: str) -> str:
 
 
 def _deploy(plan: PipelinePlan, environment: str, request: str = "") -> str:
-    files = "" if plan.builds_image else f" --fetch --verify {shlex.quote(plan.outputs[0])}"
+    files = f" --fetch --verify {shlex.quote(plan.outputs[0])}" if plan.builds_file else ""
     files += f' --save-checksums "{plan.shell_build_store}"' if plan.build_store else ""
     options = f"{request} --timeout {_QUEUE_TIMEOUT} --no-downgrade{files}"
     return f"{_CLI} deploy {environment}{options} -- ./deploy.sh {environment}"

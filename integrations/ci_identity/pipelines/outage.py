@@ -51,7 +51,7 @@ def _handle_missing_build(plan: PipelinePlan, environment: Environment) -> str:
     if not environment.report_only:
         problem = f"Gatehouse is down, and this job has no build that {environment.name} ran."
         return f'echo "{problem} {PROCEDURE}" >&2; exit 3'
-    return "" if plan.builds_image else f"[ -e {plan.outputs[0]} ] || ./build.sh"
+    return f"[ -e {plan.outputs[0]} ] || ./build.sh" if plan.builds_file else ""
 
 
 def _copy(source: str, target: str) -> str:

@@ -23,7 +23,11 @@ class PipelinePlan:
         reports: the titles of the reports that any environment requires.
         branch: the branch whose commits are released; empty to release tags.
         build_store: where built files are kept; empty for images, or if the project has not said.
+        model: the name of the model that the pipeline registers, if any.
     """
+
+    model_folder = "gatehouse-model"
+    """Where the build command puts the model's files, URI and metrics."""
 
     def __init__(self, project: Project) -> None:
         self.project = project
@@ -32,16 +36,19 @@ class PipelinePlan:
         )
         self.branch: str = project.pipeline_settings.get("branch", "")
         self._output = project.pipeline_settings.get("build_output") or DEFAULT_BUILD_OUTPUT
-        self.builds_image = self._output.endswith(".json")
+        self.model: str = project.pipeline_settings.get("model", "")
+        self._builds_code = not project.pipeline_settings.get("is_model_only")
+        self.builds_image = self._builds_code and self._output.endswith(".json")
+        self.builds_file = self._builds_code and not self.builds_image
         self.build_store: str = (
-            "" if self.builds_image else project.pipeline_settings.get("build_store", "")
+            project.pipeline_settings.get("build_store", "") if self.builds_file else ""
         )
         images = project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name")
         images = images.exclude(name__in=list_other_images(project))
         self.images = list(images.values_list("name", flat=True)) if self.builds_image else []
-        kinds = (
-            [ArtifactKind.IMAGE] if self.builds_image else [ArtifactKind.FILE, ArtifactKind.PACKAGE]
-        )
+        kinds = [ArtifactKind.IMAGE] if self.builds_image else []
+        if self.builds_file:
+            kinds = [ArtifactKind.FILE, ArtifactKind.PACKAGE]
         policies = [
             row.policy for row in get_effective_policies(self.environments).values() if row.policy
         ]
@@ -76,7 +83,9 @@ class PipelinePlan:
 
     @property
     def outputs(self) -> list[str]:
-        """The files that the build command writes, one for each artifact."""
+        """The files that the build command writes, one for each image or other file."""
+        if not self._builds_code:
+            return []
         return [f"{name}.json" for name in self.images] if len(self.images) > 1 else [self._output]
 
     @property

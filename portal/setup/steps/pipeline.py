@@ -79,8 +79,9 @@ class PipelineStep(SetupStep):
 
     def submit(self, state: SetupState, fields: dict[str, Any]) -> str | OneTimeResult:
         """Create the service account if needed, and an OIDC trust or a token that is shown only once."""
-        kind, previous_branch = fields["system"], state.project.pipeline_settings.get("branch")
+        kind, previous = fields["system"], state.project.pipeline_settings
         system = CI_SYSTEMS[kind]
+        fields.setdefault("image", [])
         saved = set_pipeline_settings(
             state.project,
             system=kind,
@@ -88,16 +89,18 @@ class PipelineStep(SetupStep):
             default_branch=fields.get("default_branch", ""),
             build_store=fields.get("build_store", ""),
             running_version=fields["running_version"],
-            build_output=fields["build_output"] or DEFAULT_BUILD_OUTPUT,
+            build_output=fields.get("build_output") or DEFAULT_BUILD_OUTPUT,
             file=fields["file"],
             files=[fields["file"] or system.file_name, *system.included_files, *_BUILD_FILES],
             other_images=[row.name for row in state.images if row.name not in fields["image"]],
+            model=state.pipeline_model,
+            is_model_only=previous.get("is_model_only", False),
             by=state.caller,
         )
         state.project.pipeline_settings = saved.pipeline_settings
         state.project.pipeline_files = saved.pipeline_files
         _set_source_paths(state, fields.get("source_paths"))
-        if fields.get("branch") and fields["branch"] != previous_branch:
+        if fields.get("branch") and fields["branch"] != previous.get("branch"):
             _add_release_branch(state, fields["branch"])
         _declare_images(state, fields)
         account = _get_or_create_account(state)

@@ -11,18 +11,11 @@ from common.forms.outdated import reject_if_outdated
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
-from models_registry.clients.registries.mlflow.limits import REGISTER_COMMAND
 from models_registry.models import Registry, SyncResult
 from models_registry.models.registry_kind import DEFAULT_KIND, get_registry_kinds
 from models_registry.registry_forms import RegistryForm
-from portal.setup.state import NO_REGISTRY, SetupState
+from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
-
-_RECIPE_HELP: Final = (
-    "Without a registry, your pipeline registers the model. In its build job, download the model, "
-    "run this command before “gatehouse release”, and add --reuse NAME=VERSION to that line."
-)
-_RECIPE: Final = f"python3 {REGISTER_COMMAND}"
 
 
 class RegistryStep(SetupStep):
@@ -33,7 +26,7 @@ class RegistryStep(SetupStep):
     submit_label = "Connect MLflow"
 
     def is_shown(self, state: SetupState) -> bool:
-        return state.is_model_path
+        return state.is_model_path and not state.skips_registry
 
     def get_progress(self, state: SetupState) -> StepProgress:
         """Complete when a registry has been read."""
@@ -70,9 +63,7 @@ class RegistryStep(SetupStep):
 
 def _offer_to_skip(state: SetupState) -> StepProgress:
     """A pipeline can register the models of a service that Gatehouse cannot read."""
-    if state.skips_registry:
-        return StepProgress(messages=[_RECIPE_HELP], code=_RECIPE, is_optional=True)
-    url = reverse("portal:set-up", args=[state.project.slug], query={NO_REGISTRY: ""})
+    url = reverse("portal:set-up", args=[state.project.slug], query={"no-registry": ""})
     return StepProgress(links=[(url, "Continue without a registry")])
 
 

@@ -66,6 +66,10 @@ def test_pipeline_and_its_variants_are_valid(db, tmp_path, kind):
     set_target(first, TargetSpec(executor="pipeline", trigger=trigger), by=factories.admin())
     texts.append(CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True))
     assert "--wait" not in texts[-1] and "--fetch --verify 'dist/*.whl'" in texts[-1]
+    for is_model_only in (False, True):
+        project.pipeline_settings |= {"model": "churn", "is_model_only": is_model_only}
+        texts.append(CI_SYSTEMS[kind].render(PipelinePlan(project), uses_oidc=True))
+        assert "--kind model --name churn" in texts[-1]
     validate(tmp_path, SCHEMAS[kind], *(part for text in texts for part in text.split("\n---\n")))
 
 

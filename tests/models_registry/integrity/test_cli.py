@@ -63,11 +63,12 @@ def test_recipe_for_unsupported_services_registers_a_model_with_metrics(live_ser
     (tmp_path / "model").mkdir()
     (tmp_path / "model/MLmodel").write_text("flavors: {}")
     (tmp_path / "metrics.json").write_text('{"accuracy": 0.9}')
-    values = {"NAME": "churn", "VERSION": "7", "URI": "azureml://models/churn/7"}
+    values = {"NAME": "churn", "URI": "azureml://models/churn/7"}
     command = [values.get(word, word) for word in CI_RECIPE.partition("gatehouse ")[2].split()]
     token = factories.token(factories.person("priya"), ["read", "artifacts", "releases"])
     variables = {"GATEHOUSE_URL": live_server.url, "GATEHOUSE_PROJECT": "credit"}
-    for arguments in (command, ["release", "--version", "1.0.0", "--reuse", "churn=7"]):
+    variables["GATEHOUSE_VERSION"] = "1.0.0"
+    for arguments in (command, ["release"]):
         result = subprocess.run(
             [sys.executable, "-I", CLIENT, *arguments], env={**variables, "GATEHOUSE_TOKEN": token},
             cwd=tmp_path, capture_output=True, text=True, check=False, timeout=100,

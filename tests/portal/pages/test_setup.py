@@ -38,16 +38,17 @@ def submitted_value(field):
     return value if not choices or value in choices else choices[0]
 
 
-def step_submitter(client, url="/projects/orders/set-up/"):
+def step_submitter(client):
     """Return a function that submits a step with its initial values and any overrides."""
 
     def submit_step(name="", **overrides):
-        page = client.get(url)
+        page = client.get(reverse("portal:set-up", args=["orders"]))
         if not name:
             return page
         [step] = [item for item in page.context["steps"] if item["step"].name == name]
         initial = {field.html_name: submitted_value(field) for field in step["form"]}
-        return confirm(client.post(step["action"], initial | overrides, follow=True), follow=True)
+        url = reverse("portal:set-up-step", args=["orders", name])
+        return confirm(client.post(url, initial | overrides, follow=True), follow=True)
 
     return submit_step
 

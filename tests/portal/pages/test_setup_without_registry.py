@@ -3,46 +3,52 @@
 import html
 import re
 
+import pytest
+
 from catalog.models import Project
-from models_registry.clients.registries.mlflow.limits import REGISTER_COMMAND
 from portal.setup.project_policies import list_metric_gates
-from tests.portal.pages.test_setup import (
-    get_active_versions,
-    get_next_step,
-    page_text,
-    set_up,
-    step_submitter,
-)
+from tests import factories
+from tests.portal.pages.test_setup import get_active_versions, get_next_step, page_text, set_up
 
 __all__ = ["set_up"]
 SKIP_LINK = re.compile(r'href="([^"]+)">Continue without a registry')
+WIZARD = "/projects/orders/set-up/"
+STEP = f"{WIZARD}pipeline-model/"
+REGISTER = "register gatehouse-model/files --kind model --name churn "
+
+
+@pytest.fixture
+def admin(set_up):
+    return set_up().client
 
 
 def skip_registry(page):
     return page.client.get(html.unescape(SKIP_LINK.search(page.text)[1]))
 
 
-def continue_on(page, step, **fields):
-    return step_submitter(page.client, page.wsgi_request.get_full_path())(step, **fields)
+def list_steps(page):
+    return [row["step"].name for row in page.context["steps"]]
 
 
-def test_one_click_leads_past_the_registry_to_the_pipeline(set_up):
+def test_naming_the_model_replaces_the_registry_for_good(set_up, admin):
     address = {"tracking_url": "azureml://westeurope.api.azureml.ms/mlflow/v1.0"}
-    refused = set_up().client.post("/projects/orders/set-up/registry/", address)
-    page = skip_registry(refused)
-    assert get_next_step(page) == "environments"
+    refused = admin.post(f"{WIZARD}registry/", address)
+    assert get_next_step(skip_registry(refused)) == "pipeline-model"
+    assert get_next_step(admin.post(STEP, {"model": "churn"}, follow=True)) == "environments"
 
-    page = continue_on(page, "environments", reached="manual")
-    page = continue_on(page, "policy")
-    assert get_next_step(page) == "people"
+    set_up("environments", reached="pipeline")
+    assert get_next_step(set_up("policy")) == "people"
     assert list_metric_gates(get_active_versions()["production"].document)
+    assert (
+        get_next_step(set_up("people", members="tom", for_risk_or_validator="priya")) == "pipeline"
+    )
 
-    page = continue_on(page, "people", members="tom", for_risk_or_validator="priya")
-    assert get_next_step(page) == "pipeline"
-    continue_on(page, "pipeline", use_token="on")
-    assert get_next_step(set_up()) == "pipeline"
-    assert REGISTER_COMMAND in page_text(set_up())
-    assert get_next_step(page.client.get("/projects/orders/set-up/?model=")) == "registry"
+    for page in (set_up("pipeline", use_token="on"), admin.get("/projects/orders/pipeline/")):
+        assert REGISTER in page_text(page)
+        assert "register image.json" in page_text(page)
+        assert "Deploy the model at <code>$GATEHOUSE_MODEL_URI" in page_text(page)
+    assert "registry" not in list_steps(set_up())
+    assert get_next_step(admin.get(f"{WIZARD}?model=")) == "registry"
 
 
 def test_model_preset_leads_to_the_registry_until_it_is_skipped(set_up):
@@ -50,5 +56,44 @@ def test_model_preset_leads_to_the_registry_until_it_is_skipped(set_up):
     production = Project.objects.get(slug="orders").environments.get(name="production")
     page = set_up("policy", **{f"in_{production.pk}": "preset:model-and-service"})
     assert get_next_step(page) == "registry"
-    assert REGISTER_COMMAND not in page_text(page)
-    assert get_next_step(skip_registry(page)) == "people"
+    assert get_next_step(skip_registry(page)) == "pipeline-model"
+
+
+def test_project_can_ship_only_the_model(set_up, admin):
+    admin.post(STEP, {"model": "churn", "is_model_only": "on"})
+    set_up("environments", reached="pipeline")
+    page = set_up("pipeline", use_token="on")
+    script = page.context["snippet"].text
+    assert script.count("gatehouse register ") == 1
+    assert REGISTER in script
+    assert "--verify" not in script
+    assert "Build output" not in page_text(page)
+    assert "where builds are kept" not in page_text(page).lower()
+
+
+def test_model_can_be_added_to_a_pipeline_and_removed_again(set_up, admin):
+    set_up("environments", reached="pipeline")
+    before = set_up("pipeline", use_token="on", system="gitlab").context["snippet"].text
+    page = admin.post(STEP, {"model": "churn"}, follow=True)
+    assert "Copy the pipeline to your repository again." in page_text(page)
+    assert REGISTER in page.context["snippet"].text
+
+    page = set_up("pipeline-model", model="")
+    assert page.context["snippet"].text == before
+    assert "pipeline-model" not in list_steps(page)
+
+
+@pytest.mark.parametrize(
+    ("name", "error"),
+    [("", "required"), ("a b; rm", "Use letters"), ("api", "The artifact api is not a model.")],
+)
+def test_invalid_name_is_explained(admin, name, error):
+    factories.version(Project.objects.get(slug="orders"), "api", "1.0.0")
+    response = admin.post(STEP, {"model": name})
+    assert response.status_code == 422
+    assert error in page_text(response)
+
+
+def test_developer_cannot_name_the_model(admin, as_):
+    factories.member("tom", Project.objects.get(slug="orders"), "developer")
+    assert as_("tom").post(STEP, {"model": "churn"}).status_code == 403

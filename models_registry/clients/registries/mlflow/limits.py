@@ -9,11 +9,10 @@ from typing import Final, NamedTuple
 
 from models_registry.models.managed_service import DATABRICKS_DOMAINS, identify_service
 
-REGISTER_COMMAND: Final = (
-    "gatehouse register ./model --kind model --name NAME --version VERSION --uri URI "
-    "--report metrics.json --report-kind metrics"
+CI_RECIPE: Final = (
+    "Download the model in CI, and register it with its metrics: gatehouse register ./model "
+    "--kind model --name NAME --uri URI --report metrics.json --report-kind metrics"
 )
-CI_RECIPE: Final = f"Download the model in CI, and register it with its metrics: {REGISTER_COMMAND}"
 
 
 class Limit(NamedTuple):
