@@ -54,7 +54,7 @@ def assign_delegate(absence: Absence, membership: Membership, *, person: User, b
         raise AlreadyExists(
             f"{person.username} already has this role and does not need a delegation to approve."
         )
-    if Deputy.objects.filter(absence=absence, stands_for=membership).exists():
+    if Deputy.objects.without_removed().filter(absence=absence, stands_for=membership).exists():
         raise AlreadyExists("This role already has a delegate for this absence.")
     delegation = Deputy.objects.create(
         absence=absence, stands_for=membership, person=person, named_by=by, named_at=timezone.now()

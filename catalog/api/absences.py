@@ -145,9 +145,11 @@ class DelegatesView(BaseApiView):
 
 def _get_visible_absences(view: BaseApiView) -> Any:
     absences = Absence.objects.visible_to(view.caller).select_related("person")
-    delegates = Deputy.objects.filter(
-        stands_for__project__in=Project.objects.visible_to(view.caller)
-    ).select_related("person", "stands_for__project", "stands_for__role")
+    delegates = (
+        Deputy.objects.without_removed()
+        .filter(stands_for__project__in=Project.objects.visible_to(view.caller))
+        .select_related("person", "stands_for__project", "stands_for__role")
+    )
     return absences.prefetch_related(Prefetch("deputies", delegates))
 
 

@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING
 
 from django.conf import settings
 from django.db import models
+from django.db.models.functions import Least
 from django.utils import timezone
 
 from catalog.models.membership import Membership
@@ -64,6 +65,21 @@ class Absence(models.Model):
         return f"absence of {self.person}"
 
 
+class DelegateQuerySet(models.QuerySet["Deputy"]):
+    """Queries for delegates."""
+
+    def without_removed(self) -> DelegateQuerySet:
+        """Leave out the delegates whose delegated role was removed early."""
+        due_at = Least(  # PostgreSQL's LEAST ignores NULL
+            "absence__ends_at",
+            "absence__ended_at",
+            "stands_for__expires_at",
+            "stands_for__ended_at",
+        )
+        is_kept = models.Q(membership__ended_at=None) | models.Q(membership__ended_at__gte=due_at)
+        return self.filter(is_kept)
+
+
 class Deputy(models.Model):
     """A delegate who has one of an absent user's roles during the absence."""
 
@@ -79,13 +95,10 @@ class Deputy(models.Model):
     )
     """The delegate's own membership, created when the absence starts."""
 
+    objects = DelegateQuerySet.as_manager()
+
     class Meta:
         ordering = ["id"]
-        constraints = [
-            models.UniqueConstraint(
-                fields=["absence", "stands_for"], name="one_deputy_per_role_and_absence"
-            ),
-        ]
 
     def __str__(self) -> str:
         return f"{self.person} for {self.stands_for}"

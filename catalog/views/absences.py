@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any, ClassVar
 
 from django import forms
+from django.db.models import Prefetch, QuerySet
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 
@@ -83,6 +84,11 @@ def build_absence_coverage(
     ]
 
 
+def _with_delegates(absences: QuerySet[Absence]) -> QuerySet[Absence]:
+    delegates = Deputy.objects.without_removed().select_related("person")
+    return absences.prefetch_related(Prefetch("deputies", delegates))
+
+
 def get_active_memberships(projects: Any) -> Any:
     """Return the active memberships of the projects, with their users and teams."""
     memberships = Membership.objects.active().filter(project__in=projects)
@@ -101,7 +107,7 @@ class MyAbsencesPage(Page):
         own_absences = Absence.objects.current_or_upcoming().filter(person=self.caller)
         projects = get_user_project_ids(self.caller)
         covers = build_absence_coverage(
-            own_absences.prefetch_related("deputies__person"),
+            _with_delegates(own_absences),
             get_active_memberships(projects) if own_absences else (),
         )
         return {"away": covers, "form": AbsenceForm()}
@@ -145,7 +151,7 @@ class ProjectAbsencesPage(ProjectPage):
             .filter(person__in=member_ids)
             .select_related("person")
         )
-        return build_absence_coverage(absences.prefetch_related("deputies__person"), roles)
+        return build_absence_coverage(_with_delegates(absences), roles)
 
     def get_context(self) -> dict[str, Any]:
         """List the absences, with the delegate form for users who manage members."""

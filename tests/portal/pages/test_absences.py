@@ -6,8 +6,11 @@ import pytest
 from django.urls import reverse
 from django.utils import timezone
 
+from catalog.actions.end_membership import end_membership
 from catalog.models import Absence
+from tests import factories
 from tests.portal.pages.test_quarantine import page_text
+from tests.support.api_clients import create_api_client
 
 pytestmark = pytest.mark.core
 
@@ -50,10 +53,27 @@ def test_absence_is_shown_and_can_have_a_delegate(world, as_):
     assert "No absences" in page_text(as_("tom").get(project_absences_url))
 
 
-def test_absences_can_be_managed_through_the_api(world):
-    from tests import factories  # noqa: PLC0415 -- needs Django
-    from tests.support.api_clients import create_api_client  # noqa: PLC0415 -- needs Django
+@pytest.mark.parametrize("successor", ["tom", "vera"])
+def test_removed_delegate_can_be_replaced(world, as_, successor):
+    as_("sofia").post(reverse("catalog:announce-absence"), absence_form(-1, 5))
+    absence = Absence.objects.get()
+    role = {"role": f"{absence.pk}-{absence.person.memberships.get().pk}"}
+    url = reverse("catalog:name-deputy", args=["payments"])
+    as_("oskar").post(url, role | {"person": "vera"})
+    end_membership(absence.deputies.get().membership, by=factories.person("oskar"))
 
+    page = as_("oskar").get(reverse("catalog:project-absences", args=["payments"]))
+    assert "is the delegate." not in page_text(page)
+    assert "is the delegate." not in page_text(as_("sofia").get(reverse("catalog:my-absences")))
+    assert as_("oskar").post(url, role | {"person": successor}).status_code == 302
+    assert absence.deputies.last().membership.ended_at is None
+
+    api = create_api_client(factories.person("sofia"))
+    delegates = api.post(f"/api/v1/absences/{absence.pk}/end/").json()["deputies"]
+    assert [row["person"] for row in delegates] == [successor]
+
+
+def test_absences_can_be_managed_through_the_api(world):
     sofia, oskar, olga = (
         create_api_client(factories.person(name)) for name in ("sofia", "oskar", "olga")
     )
