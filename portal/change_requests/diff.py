@@ -7,12 +7,14 @@ from typing import Any, Final
 
 from django.urls import reverse
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactKind, ArtifactVersion
 from deployments.delivery.plan import Delivery
 from deployments.live_state.deployed_state import DeployedArtifact
 from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.drift import Drift
+from releases.evidence.current_reports import merge_reports
 from releases.evidence.display import format_facts
+from report_formats.port import Parsed
 
 MAX_SUMMARY_ROWS: Final = 5
 MAX_METRICS: Final = 12
@@ -55,6 +57,10 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
         row = _build_row(
             version, old, workloads[name], is_downgrade=name in downgrades, drift=drift
         )
+        if old and row.change == "unchanged" and _is_relocated(detail, version, old):
+            addresses = f"{old.uri or 'none'} → {version.uri or 'none'}"
+            note = f"Same digest, but another address: {addresses}"
+            row = replace(row, change="changed", note=note)
         if name in not_applied and row.change != "unchanged":
             row = replace(
                 row,
@@ -67,6 +73,15 @@ def build_diff_rows(detail: ChangeRequestDetail, *, with_metrics: bool = True) -
         _build_unchanged_row(deployed) for name, deployed in running.items() if name not in names
     )
     return rows
+
+
+def _is_relocated(
+    detail: ChangeRequestDetail, version: ArtifactVersion, old: DeployedArtifact
+) -> bool:
+    """Return whether the address decides what is loaded, and differs."""
+    if old.uri == version.uri or version.artifact.kind == ArtifactKind.IMAGE:
+        return False
+    return any(step.is_relocated for step in detail.context.steps if step.to == version)
 
 
 def _add_attempted_version(
@@ -159,8 +174,9 @@ def _build_metric_rows(
     detail: ChangeRequestDetail, version: ArtifactVersion, old: DeployedArtifact | None
 ) -> Iterator[DiffRow]:
     """Yield the metrics that differ from those of the deployed version."""
-    new = detail.context.reports.merged.get((version.pk, "metrics"))
-    current = detail.context.reports.merged.get((old.version_id, "metrics")) if old else None
+    if old is None:
+        return
+    new, current = (_get_metrics(detail, pk) for pk in (version.pk, old.version_id))
     if new is None or current is None:
         return
     before, after = _format_facts(current.facts), _format_facts(new.facts)
@@ -174,6 +190,17 @@ def _build_metric_rows(
             new=_name_dataset(new.facts, name, after.get(name, "")),
             is_digest=False,
         )
+
+
+def _get_metrics(detail: ChangeRequestDetail, version_id: int) -> Parsed | None:
+    """Return the version's merged metrics reports. A closed request keeps those that it ended with."""
+    latest = detail.context.reports.merged.get((version_id, "metrics"))
+    if latest is None or not detail.change_request.is_final:
+        return latest
+    data = detail.context.models.compared_data.get(version_id)
+    if data is None or not data.metrics:
+        return None
+    return merge_reports(data.metrics[::-1])[-1]
 
 
 def _name_dataset(facts: Mapping[str, Any], name: str, value: str) -> str:

@@ -117,7 +117,7 @@ class ModelFacts(FactGroup):
         """Each model beside its champion."""
         change, comparisons = self._change, []
         for version in filter(is_comparable, change.versions):
-            data = self._compared_data
+            data = self.compared_data
             serving = self.champions.get((change.environment.pk, version.artifact_id))
             champion = data[serving.version.pk] if serving else None
             is_past = change.deployment_id is not None
@@ -196,8 +196,8 @@ class ModelFacts(FactGroup):
         return self._load_version_data(self._change.at)
 
     @fact
-    def _compared_data(self) -> Mapping[int, ModelVersionData]:
-        """A closed request keeps the values that it ended with."""
+    def compared_data(self) -> Mapping[int, ModelVersionData]:
+        """The requested versions and their champions. A closed request keeps its last values."""
         request = self._change.change_request
         if request.is_final and (ended_at := get_decision_time(request, ())):
             return load_past_version_data(self._with_champions, at=ended_at)

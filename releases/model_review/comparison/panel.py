@@ -183,6 +183,11 @@ def _describe_champion(comparison: ModelVersionComparison, environment: str) -> 
             "nothing to compare with."
         )
     since = f" since {serving.since:%Y-%m-%d}" if serving.since else ""
+    if comparison.is_same and serving.version != challenger:
+        return (
+            f"{challenger} has the same digest as {serving.version}, which has been deployed in "
+            f"{environment}{since} (CR-{serving.number})."
+        )
     if comparison.is_same:
         return f"{challenger} is already deployed in {environment}{since} (CR-{serving.number})."
     return (

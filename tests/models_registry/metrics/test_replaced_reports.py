@@ -15,6 +15,10 @@ def report(team, version, **metrics):
     return version
 
 
+def read_changes(team, request):
+    return team.browser(team.ben).get(f"/change-requests/{request.label}/?tab=changes").text
+
+
 def train(team, **metrics):
     return report(team, team.build("cai", artifact="churn", kind="model"), **metrics)
 
@@ -65,12 +69,29 @@ def test_lowered_score_of_the_deployed_model_is_a_risk():
 
 def test_closed_request_keeps_its_reported_score():
     team = Team(gates=[comparison_gate()])
+    team.ship(team.request(train(team, accuracy=0.9)))
     version = train(team, accuracy=0.9123)
     request = team.ship(team.request(version))
     report(team, version, accuracy=0.8123)
-    page = team.read(request, team.ben)
-    assert "0.9123" in page
-    assert "0.8123" not in page
+    changes = read_changes(team, request)
+    assert "Reported metrics" in changes
+    for page in (team.read(request, team.ben), changes):
+        assert "0.9123" in page
+        assert "0.8123" not in page
+
+
+@pytest.mark.parametrize(("number", "changed"), [(7, 0), (77, 1)])
+def test_same_files_at_another_address_are_a_change(number, changed):
+    team = Team(gates=[comparison_gate()])
+    model = {"artifact": "churn", "kind": "model"}
+    first = team.build("cai", **model, uri="azureml://models/churn/7")
+    team.ship(team.request(report(team, first, accuracy=0.9)))
+    uri = f"azureml://models/churn/{number}"
+    request = team.request(team.build("cai", **model, uri=uri, digest=first.digest))
+    page = read_changes(team, request)
+    assert f"{changed} of 1 item changed" in page
+    assert (f"another address: azureml://models/churn/7 → {uri}" in page) == bool(changed)
+    assert f"has the same digest as {first}" in page
 
 
 def test_closed_request_keeps_its_score_from_the_registry(make_team):
