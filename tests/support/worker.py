@@ -110,21 +110,25 @@ class Worker:
         self.kill()
 
     def wait_until_idle(self, seconds: float = 30) -> bool:
-        """Wait until no task is queued or running, and return False on timeout.
+        return wait_for_empty_queues(seconds)
 
-        kombu removes a message from its queue before marking it as unacknowledged. In between, the
-        message is in neither place, so a single poll is not enough.
-        """
-        deadline = time.monotonic() + seconds
-        idle_polls = 0
-        with redis.Redis.from_url(settings.CELERY_BROKER_URL) as broker:
-            while time.monotonic() < deadline:
-                busy = broker.hlen("unacked") or any(map(broker.llen, QUEUES))
-                idle_polls = 0 if busy else idle_polls + 1
-                if idle_polls == IDLE_POLLS:
-                    return True
-                time.sleep(0.05)
-        return False
+
+def wait_for_empty_queues(seconds: float = 30) -> bool:
+    """Wait until no task is queued or running, and return False on timeout.
+
+    kombu removes a message from its queue before marking it as unacknowledged. In between, the
+    message is in neither place, so a single poll is not enough.
+    """
+    deadline = time.monotonic() + seconds
+    idle_polls = 0
+    with redis.Redis.from_url(settings.CELERY_BROKER_URL) as broker:
+        while time.monotonic() < deadline:
+            busy = broker.hlen("unacked") or any(map(broker.llen, QUEUES))
+            idle_polls = 0 if busy else idle_polls + 1
+            if idle_polls == IDLE_POLLS:
+                return True
+            time.sleep(0.05)
+    return False
 
 
 def empty_queues() -> None:

@@ -12,6 +12,7 @@ from releases.models import ChangeRequest
 from tests.deployments.inventory.reports import LOG4SHELL, trivy
 from tests.e2e.api_client import ApiClient
 from tests.releases.risks.acceptance.team import DATABASE, plan
+from tests.support.worker import wait_for_empty_queues
 from tests.upgrades import rolling_scenario as rolling
 from tests.upgrades.previous_release import run_previous_release
 from tests.upgrades.released import PREVIOUS
@@ -46,6 +47,7 @@ def test_approval_of_previous_release_covers_only_earlier_risks(opened, tmp_path
                 "failed_report",
                 "vulnerability",
             }
+            assert wait_for_empty_queues(90)  # the old worker's evaluation stores no reviewers
             current = rolling.connect_to_current("sofia")
             accepted = current.post(f"/api/v1/{path}approve/", {"statement_digest": digest}).json()
             assert (accepted["state"], accepted["statement_digest"]) == ("scheduled", digest)
