@@ -10,9 +10,10 @@ from datetime import UTC, datetime
 from typing import Any
 
 from django.db.models import F, QuerySet
-from django.db.models.functions import Coalesce, Greatest, Least
+from django.db.models.functions import Coalesce, Greatest
 
 from catalog.models import Absence, Deputy
+from catalog.models.absence import DELEGATION_DUE_AT
 from common.db.compiled_query import compiled_query
 
 
@@ -70,16 +71,11 @@ class Delegations:
 
 
 def _with_periods(delegates: QuerySet[Deputy]) -> QuerySet[Any]:
-    # PostgreSQL's GREATEST and LEAST ignore NULL.
+    # PostgreSQL's GREATEST ignores NULL.
     return delegates.annotate(
         principal=F("absence__person"),
         starts_at=Greatest("absence__starts_at", Coalesce("named_at", "membership__created_at")),
-        due_at=Least(
-            "absence__ends_at",
-            "absence__ended_at",
-            "stands_for__expires_at",
-            "stands_for__ended_at",
-        ),
+        due_at=DELEGATION_DUE_AT,
         removed_at=F("membership__ended_at"),
     )
 

@@ -1,6 +1,6 @@
 """User absences and the delegates who cover them."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from django.conf import settings
 from django.db import models
@@ -14,6 +14,11 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from catalog.models.user import User
+
+DELEGATION_DUE_AT: Final = Least(  # PostgreSQL's LEAST ignores NULL
+    "absence__ends_at", "absence__ended_at", "stands_for__expires_at", "stands_for__ended_at"
+)
+"""When a delegation ends, unless the delegate is removed earlier."""
 
 
 class AbsenceQuerySet(models.QuerySet["Absence"]):
@@ -70,14 +75,10 @@ class DelegateQuerySet(models.QuerySet["Deputy"]):
 
     def without_removed(self) -> DelegateQuerySet:
         """Leave out the delegates whose delegated role was removed early."""
-        due_at = Least(  # PostgreSQL's LEAST ignores NULL
-            "absence__ends_at",
-            "absence__ended_at",
-            "stands_for__expires_at",
-            "stands_for__ended_at",
+        return self.filter(
+            models.Q(membership__ended_at=None)
+            | models.Q(membership__ended_at__gte=DELEGATION_DUE_AT)
         )
-        is_kept = models.Q(membership__ended_at=None) | models.Q(membership__ended_at__gte=due_at)
-        return self.filter(is_kept)
 
 
 class Deputy(models.Model):
