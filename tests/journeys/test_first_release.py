@@ -37,6 +37,8 @@ def test_first_release_is_approved_and_reaches_production(reader):
     assert repository.read_deployments() == []
 
     reader.run("sh ~/release.sh &\n")
+    # The rerun uploads a new test report, which would invalidate an earlier approval.
+    reader.wait_for_output("CR-2")
     accept_invitation(reader, "bob", links["bob"])
     reader.follow("""
         Carol used a copied link, so Bob confirms her address once.

@@ -67,6 +67,7 @@ class Reader:
         }
         self.terminals: dict[str, subprocess.Popen] = {}
         self.output = ""
+        self._output_start = 0
         self.command = f'PYTHONPATH="{ROOT}" "{sys.executable}" -c "{COMMAND}"'
 
     def install_wheel(self) -> None:
@@ -91,7 +92,7 @@ class Reader:
         name, marker = ("server", "Press Ctrl-C") if is_server else ("client", FINISHED)
         log = self.directory / f"{name}.log"
         terminal = self.terminals.get(name) or self._open_terminal(name, log)
-        start = len(log.read_text())
+        start = self._output_start = len(log.read_text())
         terminal.stdin.write(f"{commands}echo '{FINISHED}'\n")
         terminal.stdin.flush()
         wait_for(lambda: marker in log.read_text()[start:] or terminal.poll() is not None, 600)
@@ -114,6 +115,11 @@ class Reader:
     def expect_output(self, lines: str) -> None:
         for line in lines.splitlines():
             assert re.search(".*".join(map(re.escape, line.split("…"))), self.output), self.output
+
+    def wait_for_output(self, text: str) -> None:
+        """Wait until the last command, which runs in the background, has printed the text."""
+        log = self.directory / "client.log"
+        wait_for(lambda: text in log.read_text()[self._output_start :], 90)
 
     def open(self, url: str) -> None:
         self.page.goto(url)
