@@ -12,11 +12,10 @@ from catalog.actions.assign_delegate import assign_delegate
 from catalog.actions.create_absence import create_absence
 from catalog.actions.end_absence import end_absence
 from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
 from catalog.api.strict import MAX_ID, StrictCharField, StrictDateTimeField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.errors import InvalidInput
 from catalog.models import Absence, Deputy, Membership, Project, User
-from catalog.models import TokenScope as Scope
 
 
 @extend_schema_serializer(component_name="Deputy")
@@ -60,30 +59,21 @@ class NewDelegateSerializer(StrictSerializer):
     person = StrictCharField(max_length=150)
 
 
-class AbsencesView(BaseApiView):
-    """``absences/``."""
+class AbsenceViewSet(BaseViewSet):
+    """Absences and their delegates."""
 
-    queryset = Absence.objects.none()
+    tag = "absences"
+    serializer_class = AbsenceSerializer
 
-    @api_operation(
-        "absences", "List absences", name="absences_list", response=AbsenceSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List absences")
+    def list(self, request: Request) -> Response:
         """Returns current and upcoming absences of the users in your projects."""
         return self.list_response(
             _get_visible_absences(self).current_or_upcoming(), AbsenceSerializer
         )
 
-    @api_operation(
-        "absences",
-        "Create an absence",
-        name="absences_announce",
-        body=NewAbsenceSerializer,
-        response=AbsenceSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create an absence", name="absences_announce", body=NewAbsenceSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Creating an absence for another user requires the global permission ``manage_people``."""
         fields = self.validate_body(NewAbsenceSerializer)
         name = fields.pop("person", None)
@@ -91,38 +81,16 @@ class AbsencesView(BaseApiView):
         absence = create_absence(person, **fields, by=self.caller)
         return Response(AbsenceSerializer(absence).data, status=201)
 
-
-class EndAbsenceView(BaseApiView):
-    """``absences/{id}/end/``."""
-
-    @api_operation(
-        "absences",
-        "End an absence early",
-        name="absences_end",
-        response=AbsenceSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("End an absence early")
+    def end(self, request: Request, pk: int) -> Response:
         """Delegates lose their delegated roles immediately."""
         absence = get_or_not_found(_get_visible_absences(self).filter(pk=pk), f"no absence {pk}")
         # The action needs every delegate, including those in projects that the caller cannot see.
         absence.ended_at = end_absence(Absence.objects.get(pk=pk), by=self.caller).ended_at
         return Response(AbsenceSerializer(absence).data)
 
-
-class DelegatesView(BaseApiView):
-    """``absences/{id}/deputies/``."""
-
-    @api_operation(
-        "absences",
-        "Assign a delegate",
-        name="absences_name_deputy",
-        body=NewDelegateSerializer,
-        response=AbsenceSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Assign a delegate", name="absences_name_deputy", body=NewDelegateSerializer, status=201)
+    def assign_delegate(self, request: Request, pk: int) -> Response:
         """Requires ``manage_members`` in the role's project.
 
         The delegation starts and ends with the absence.

@@ -11,15 +11,14 @@ from rest_framework.request import Request
 from catalog.actions.add_authors import add_authors
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.actions.register_by_tag import register_by_tag
-from catalog.api.endpoint import BaseApiView
 from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
-from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     BoundedListField,
     StrictCharField,
     StrictChoiceField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.artifacts.authors import MAX_AUTHORS
 from catalog.artifacts.claims import is_confirmed_ci
 from catalog.artifacts.commits import MAX_CHANGED_PATHS, MAX_COMMITS, MAX_OTHER_COMMITS
@@ -283,21 +282,17 @@ class ArtifactVersionFilter(filters.FilterSet):
     )
 
 
-class ArtifactVersionsView(BaseApiView):
-    """``projects/{slug}/artifact-versions/``."""
+class ProjectArtifactVersionViewSet(BaseViewSet):
+    """The artifact versions of a project."""
 
-    queryset = ArtifactVersion.objects.none()
-    filterset_class = ArtifactVersionFilter
+    tag = "artifact versions"
     required_scope = Scope.ARTIFACTS
+    serializer_class = ArtifactVersionSerializer
+    filterset_class = ArtifactVersionFilter
     max_body_bytes = 24 * 1024 * 1024  # for the files of a folder
 
-    @api_operation(
-        "artifact versions",
-        "List the artifact versions of a project",
-        name="artifact_versions_list",
-        response=ArtifactVersionSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> HttpResponse:
+    @Get("List the artifact versions of a project")
+    def list(self, request: Request, slug: str) -> HttpResponse:
         """Newest first."""
         filter_values = clean_filters(ArtifactVersionFilter, request.query_params)
         if filter_values.pop("trusted", False) and is_confirmed_ci(self.caller):
@@ -306,17 +301,13 @@ class ArtifactVersionsView(BaseApiView):
             VERSION_LIST_QUERY.build_fetcher([], {**filter_values, "of": self.get_project(slug).pk})
         )
 
-    @api_operation(
-        "artifact versions",
+    @Post(
         "Register an artifact version",
-        name="artifact_versions_register",
         body=NewArtifactVersionSerializer,
-        response=ArtifactVersionSerializer,
         status=201,
         other_statuses={200: "This version was already registered. Nothing changed."},
-        scope=Scope.ARTIFACTS,
     )
-    def post(self, request: Request, slug: str) -> HttpResponse:
+    def register(self, request: Request, slug: str) -> HttpResponse:
         """Requires ``register_artifact``. Returns 409 if the label is registered with another digest."""
         project = self.get_project(slug)
         fields = self.validate_body(NewArtifactVersionSerializer)
@@ -333,34 +324,21 @@ class ArtifactVersionsView(BaseApiView):
         return self.raw_json_response(get_version_json(version.pk), status=201 if is_new else 200)
 
 
-class ArtifactVersionView(BaseApiView):
-    """``artifact-versions/{id}/``."""
+class ArtifactVersionViewSet(BaseViewSet):
+    """One artifact version."""
 
-    @api_operation(
-        "artifact versions",
-        "Get an artifact version",
-        name="artifact_versions_read",
-        response=ArtifactVersionSerializer,
-    )
-    def get(self, request: Request, pk: int) -> HttpResponse:
+    tag = "artifact versions"
+    serializer_class = ArtifactVersionSerializer
+
+    @Get("Get an artifact version")
+    def read(self, request: Request, pk: int) -> HttpResponse:
         """Looks up the version by ID."""
         return self.raw_json_response(get_version_json(get_visible_version(pk, self.caller).pk))
 
-
-class AuthorsView(BaseApiView):
-    """``artifact-versions/{id}/authors/``."""
-
-    required_scope = Scope.ARTIFACTS
-
-    @api_operation(
-        "artifact versions",
-        "Add authors to an artifact version",
-        name="artifact_versions_add_authors",
-        body=MissingAuthorsSerializer,
-        response=ArtifactVersionSerializer,
-        scope=Scope.ARTIFACTS,
+    @Post(
+        "Add authors to an artifact version", body=MissingAuthorsSerializer, scope=Scope.ARTIFACTS
     )
-    def post(self, request: Request, pk: int) -> HttpResponse:
+    def add_authors(self, request: Request, pk: int) -> HttpResponse:
         """Requires ``register_artifact``.
 
         Authors cannot be removed, and you can no longer approve the version.

@@ -12,10 +12,10 @@ from catalog.actions.decide_config_change import (
     approve_config_change,
     reject_config_change,
 )
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
-from catalog.models import ConfigChange, ConfigChangeState, TokenScope
+from catalog.api.viewsets import BaseViewSet, Get, Post
+from catalog.models import ConfigChange, ConfigChangeState
 
 
 class ConfigDiffSerializer(serializers.Serializer[Any]):
@@ -66,60 +66,27 @@ class ConfigChangeFilter(filters.FilterSet):
     review = filters.UUIDFilter()
 
 
-class ConfigChangesView(BaseApiView):
-    """``config-changes/``."""
+class ConfigChangeViewSet(BaseViewSet):
+    """Configuration changes and the decisions on them."""
 
-    queryset = ConfigChange.objects.none()
+    tag = "config-changes"
+    serializer_class = ConfigChangeSerializer
     filterset_class = ConfigChangeFilter
 
-    @api_operation(
-        "config-changes",
-        "List configuration changes",
-        name="config_changes_list",
-        response=ConfigChangeSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List configuration changes")
+    def list(self, request: Request) -> Response:
         """Newest first."""
         return self.list_response(
             ConfigChange.objects.for_display(self.caller), ConfigChangeSerializer
         )
 
-
-class ConfigChangeEndpoint(BaseApiView):
-    """Base class for the routes of one change."""
-
-    def get_change(self, pk: int) -> ConfigChange:
-        """Return the change, or raise ``NotFound`` if the caller cannot see it."""
-        visible = ConfigChange.objects.for_display(self.caller)
-        return get_or_not_found(visible.filter(pk=pk), f"no configuration change {pk}")
-
-
-class ConfigChangeView(ConfigChangeEndpoint):
-    """``config-changes/{id}/``."""
-
-    @api_operation(
-        "config-changes",
-        "Get a configuration change",
-        name="config_changes_read",
-        response=ConfigChangeSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a configuration change")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the diff."""
         return Response(ConfigChangeSerializer(self.get_change(pk)).data)
 
-
-class ApproveConfigChangeView(ConfigChangeEndpoint):
-    """``config-changes/{id}/approve/``."""
-
-    @api_operation(
-        "config-changes",
-        "Approve and apply a configuration change",
-        name="config_changes_approve",
-        body=ConfigDecisionSerializer,
-        response=ConfigChangeSerializer,
-        scope=TokenScope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Approve and apply a configuration change", body=ConfigDecisionSerializer)
+    def approve(self, request: Request, pk: int) -> Response:
         """Returns 403 to the proposer, and 409 if the configuration has changed since the proposal.
 
         The state stays `pending` while a reviewer of another affected project has yet to approve.
@@ -130,20 +97,14 @@ class ApproveConfigChangeView(ConfigChangeEndpoint):
         )
         return Response(ConfigChangeSerializer(self.get_change(pk)).data)
 
-
-class RejectConfigChangeView(ConfigChangeEndpoint):
-    """``config-changes/{id}/reject/``."""
-
-    @api_operation(
-        "config-changes",
-        "Reject a configuration change",
-        name="config_changes_reject",
-        body=ConfigDecisionSerializer,
-        response=ConfigChangeSerializer,
-        scope=TokenScope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Reject a configuration change", body=ConfigDecisionSerializer)
+    def reject(self, request: Request, pk: int) -> Response:
         """The proposer can use this to withdraw the change."""
         change = self.get_change(pk)
         reject_config_change(change, **self.validate_body(ConfigDecisionSerializer), by=self.caller)
         return Response(ConfigChangeSerializer(self.get_change(pk)).data)
+
+    def get_change(self, pk: int) -> ConfigChange:
+        """Return the change, or raise ``NotFound`` if the caller cannot see it."""
+        visible = ConfigChange.objects.for_display(self.caller)
+        return get_or_not_found(visible.filter(pk=pk), f"no configuration change {pk}")

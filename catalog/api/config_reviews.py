@@ -9,10 +9,10 @@ from rest_framework.response import Response
 
 from catalog.actions.decide_config_review import MAX_CHANGES, decide_config_review
 from catalog.api.config_changes import ConfigChangeSerializer, ConfigDecisionSerializer
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictIntegerField
-from catalog.models import ConfigChange, TokenScope
+from catalog.api.viewsets import BaseViewSet, Post
+from catalog.models import ConfigChange
 
 
 class ConfigReviewDecisionSerializer(ConfigDecisionSerializer):
@@ -40,7 +40,23 @@ class ConfigReviewResultSerializer(serializers.Serializer[Any]):
     changes = DecidedConfigChangeSerializer(many=True)
 
 
-class _DecisionView(BaseApiView):
+class ConfigReviewViewSet(BaseViewSet):
+    """Decisions on all changes of a review."""
+
+    tag = "config-changes"
+    operation_prefix = "config_reviews"
+    serializer_class = ConfigReviewResultSerializer
+
+    @Post("Approve configuration changes together", body=ConfigReviewDecisionSerializer)
+    def approve(self, request: Request, review: UUID) -> Response:
+        """Each change is checked separately. Returns 403 if you may approve none of them."""
+        return self.decide(review, approve=True)
+
+    @Post("Reject configuration changes together", body=ConfigReviewDecisionSerializer)
+    def reject(self, request: Request, review: UUID) -> Response:
+        """Each change is checked separately. Returns 403 if you may reject none of them."""
+        return self.decide(review, approve=False)
+
     def decide(self, review: UUID, *, approve: bool) -> Response:
         """Decide on the changes in the request, and return their new states."""
         visible = ConfigChange.objects.for_display(self.caller).filter(review=review)
@@ -51,35 +67,3 @@ class _DecisionView(BaseApiView):
         for change in changes:
             vars(change)["problem"] = problems.get(change.pk)
         return Response(ConfigReviewResultSerializer({"changes": changes}).data)
-
-
-class ApproveConfigReviewView(_DecisionView):
-    """``config-reviews/{review}/approve/``."""
-
-    @api_operation(
-        "config-changes",
-        "Approve configuration changes together",
-        name="config_reviews_approve",
-        body=ConfigReviewDecisionSerializer,
-        response=ConfigReviewResultSerializer,
-        scope=TokenScope.ADMIN,
-    )
-    def post(self, request: Request, review: UUID) -> Response:
-        """Each change is checked separately. Returns 403 if you may approve none of them."""
-        return self.decide(review, approve=True)
-
-
-class RejectConfigReviewView(_DecisionView):
-    """``config-reviews/{review}/reject/``."""
-
-    @api_operation(
-        "config-changes",
-        "Reject configuration changes together",
-        name="config_reviews_reject",
-        body=ConfigReviewDecisionSerializer,
-        response=ConfigReviewResultSerializer,
-        scope=TokenScope.ADMIN,
-    )
-    def post(self, request: Request, review: UUID) -> Response:
-        """Each change is checked separately. Returns 403 if you may reject none of them."""
-        return self.decide(review, approve=False)

@@ -9,17 +9,15 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.actions.create_environment import create_environment
-from catalog.api.endpoint import BaseApiView
 from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
-from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import Environment, Tier
-from catalog.models import TokenScope as Scope
 
 MAX_POSITION_VALUE = 32767
 
@@ -115,35 +113,27 @@ _LIST_QUERY: Final = JsonListQuery(
 )
 
 
-class EnvironmentsView(BaseApiView):
-    """``projects/{slug}/environments/``."""
+class EnvironmentViewSet(BaseViewSet):
+    """The environments of a project."""
 
-    queryset = Environment.objects.none()
+    tag = "environments"
+    serializer_class = EnvironmentSerializer
     filterset_class = EnvironmentFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "environments",
-        "List the environments of a project",
-        name="environments_list",
-        response=EnvironmentSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> HttpResponse:
+    @Get("List the environments of a project")
+    def list(self, request: Request, slug: str) -> HttpResponse:
         """Newest first. ``position`` gives the promotion order."""
         project = self.get_project(slug)
         values = {**clean_filters(EnvironmentFilter, request.query_params), "of": project.pk}
         return self.raw_list_response(_LIST_QUERY.build_fetcher([], values))
 
-    @api_operation(
-        "environments",
+    @Post(
         "Create an environment",
-        name="environments_create",
         body=NewEnvironmentSerializer,
         response=CreatedEnvironmentSerializer,
         status=201,
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def create(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
         project = self.get_project(slug)
         environment = create_environment(

@@ -5,13 +5,12 @@ from rest_framework.response import Response
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.remove_identity import remove_identity
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.service_accounts import get_visible_service_account
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.api.users import IdentitySerializer, get_user_by_username
+from catalog.api.viewsets import BaseViewSet, Delete, Post
 from catalog.models import Identity, IdentityKind
-from catalog.models import TokenScope as Scope
 
 
 class NewIdentitySerializer(StrictSerializer):
@@ -21,21 +20,14 @@ class NewIdentitySerializer(StrictSerializer):
     value = StrictCharField(max_length=254)
 
 
-class IdentitiesView(BaseApiView):
-    """``people/{username}/identities/``."""
+class UserIdentityViewSet(BaseViewSet):
+    """The identities of a user."""
 
-    required_scope = Scope.ADMIN
+    tag = "people"
+    serializer_class = IdentitySerializer
 
-    @api_operation(
-        "people",
-        "Link an identity to a user",
-        name="people_add_identity",
-        body=NewIdentitySerializer,
-        response=IdentitySerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str) -> Response:
+    @Post("Link an identity to a user", body=NewIdentitySerializer, status=201)
+    def add_identity(self, request: Request, username: str) -> Response:
         """Requires ``manage_people``.
 
         You cannot link your own, because identities determine who can approve.
@@ -44,60 +36,29 @@ class IdentitiesView(BaseApiView):
         identity = add_identity(person, **self.validate_body(NewIdentitySerializer), by=self.caller)
         return Response(IdentitySerializer(identity).data, status=201)
 
-
-class IdentityView(BaseApiView):
-    """``people/{username}/identities/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "people",
-        "Unlink an identity from a user",
-        name="people_remove_identity",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, username: str, pk: int) -> Response:
+    @Delete("Unlink an identity from a user", status=204)
+    def remove_identity(self, request: Request, username: str, pk: int) -> Response:
         """Requires ``manage_people``. You cannot unlink your own identities."""
         rows = Identity.objects.filter(user=get_user_by_username(username), pk=pk)
         remove_identity(get_or_not_found(rows, f"no identity {pk} of {username}"), by=self.caller)
         return Response(status=204)
 
 
-class ServiceAccountIdentitiesView(BaseApiView):
-    """``service-accounts/{username}/identities/``."""
+class ServiceAccountIdentityViewSet(BaseViewSet):
+    """The identities of a service account."""
 
-    required_scope = Scope.ADMIN
+    tag = "service accounts"
+    serializer_class = IdentitySerializer
 
-    @api_operation(
-        "service accounts",
-        "Link an identity to a service account",
-        name="service_accounts_add_identity",
-        body=NewIdentitySerializer,
-        response=IdentitySerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str) -> Response:
+    @Post("Link an identity to a service account", body=NewIdentitySerializer, status=201)
+    def add_identity(self, request: Request, username: str) -> Response:
         """Requires ``manage_people``. The bot's commits then no longer count as having an unknown author."""
         user = get_visible_service_account(username, self.caller).user
         identity = add_identity(user, **self.validate_body(NewIdentitySerializer), by=self.caller)
         return Response(IdentitySerializer(identity).data, status=201)
 
-
-class ServiceAccountIdentityView(BaseApiView):
-    """``service-accounts/{username}/identities/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "service accounts",
-        "Unlink an identity from a service account",
-        name="service_accounts_remove_identity",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, username: str, pk: int) -> Response:
+    @Delete("Unlink an identity from a service account", status=204)
+    def remove_identity(self, request: Request, username: str, pk: int) -> Response:
         """Requires ``manage_people``."""
         rows = Identity.objects.filter(
             user=get_visible_service_account(username, self.caller).user, pk=pk

@@ -7,11 +7,11 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.actions.invitations import create_invitation, revoke_invitation
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from catalog.errors import InvalidInput
-from catalog.models import Invitation, Role, TokenScope
+from catalog.models import Invitation, Role
 from catalog.permissions import GlobalPermission, require_global_permission
 
 
@@ -45,32 +45,26 @@ class NewInvitationSerializer(StrictSerializer):
     send_email = serializers.BooleanField(default=True)
 
 
-class InvitationsView(BaseApiView):
-    """``invitations/``."""
+class InvitationViewSet(BaseViewSet):
+    """Invitations that have not been accepted or revoked."""
 
-    queryset = Invitation.objects.none()
+    tag = "people"
+    operation_prefix = "invitations"
+    serializer_class = InvitationSerializer
 
-    @api_operation(
-        "people",
-        "List invitations",
-        name="invitations_list",
-        response=InvitationSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List invitations")
+    def list(self, request: Request) -> Response:
         """Requires the global permission ``manage_people``. Includes expired invitations."""
         require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
         return self.list_response(Invitation.objects.visible_to(self.caller), InvitationSerializer)
 
-    @api_operation(
-        "people",
+    @Post(
         "Invite a person",
-        name="invitations_create",
         body=NewInvitationSerializer,
         response=InvitationLinkSerializer,
         status=201,
-        scope=TokenScope.ADMIN,
     )
-    def post(self, request: Request) -> Response:
+    def create(self, request: Request) -> Response:
         """Requires ``manage_people``, and ``manage_members`` in the project.
 
         Replaces an earlier invitation of the address to the same project and role. Another role is
@@ -90,18 +84,8 @@ class InvitationsView(BaseApiView):
         response.kept_instead = data | {"url": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
         return response
 
-
-class InvitationView(BaseApiView):
-    """``invitations/{id}/``."""
-
-    @api_operation(
-        "people",
-        "Revoke an invitation",
-        name="invitations_revoke",
-        status=204,
-        scope=TokenScope.ADMIN,
-    )
-    def delete(self, request: Request, pk: int) -> Response:
+    @Delete("Revoke an invitation", status=204)
+    def revoke(self, request: Request, pk: int) -> Response:
         """Requires the global permission ``manage_people``."""
         require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
         matches = Invitation.objects.visible_to(self.caller).filter(pk=pk)

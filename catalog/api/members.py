@@ -11,17 +11,16 @@ from rest_framework.response import Response
 from catalog.actions.end_membership import end_membership
 from catalog.actions.grant_membership import grant_membership
 from catalog.api.confirmable import ConfirmableSerializer
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import (
     RelatedNamesField,
     StrictCharField,
     StrictDateTimeField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from catalog.errors import InvalidInput
 from catalog.models import Environment, Membership, Project, Role, Team, User
-from catalog.models import TokenScope as Scope
 
 
 class MembershipSerializer(ConfirmableSerializer):
@@ -58,20 +57,15 @@ class MembershipFilter(filters.FilterSet):
     role = filters.CharFilter("role__slug")
 
 
-class MembersView(BaseApiView):
-    """``projects/{slug}/members/``."""
+class MemberViewSet(BaseViewSet):
+    """The memberships of a project."""
 
-    queryset = Membership.objects.none()
+    tag = "members"
+    serializer_class = MembershipSerializer
     filterset_class = MembershipFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "members",
-        "List a project's members",
-        name="members_list",
-        response=MembershipSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's members")
+    def list(self, request: Request, slug: str) -> Response:
         """Returns only active memberships."""
         rows = (
             Membership.objects.filter(project=self.get_project(slug))
@@ -81,16 +75,8 @@ class MembersView(BaseApiView):
         )
         return self.list_response(rows, MembershipSerializer)
 
-    @api_operation(
-        "members",
-        "Assign a role",
-        name="members_create",
-        body=NewMembershipSerializer,
-        response=MembershipSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Assign a role", body=NewMembershipSerializer, status=201)
+    def create(self, request: Request, slug: str) -> Response:
         """Requires ``manage_members``. Specify either ``user`` or ``team``."""
         project = self.get_project(slug)
         membership = grant_membership(
@@ -100,14 +86,8 @@ class MembersView(BaseApiView):
         )
         return Response(MembershipSerializer(membership).data, status=201)
 
-
-class MemberView(BaseApiView):
-    """``members/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation("members", "End a membership", name="members_end", status=204, scope=Scope.ADMIN)
-    def delete(self, request: Request, pk: int) -> Response:
+    @Delete("End a membership", status=204)
+    def end(self, request: Request, pk: int) -> Response:
         """Requires ``manage_members``. The permissions end immediately, and the record is kept as history."""
         visible = Membership.objects.filter(project__in=Project.objects.visible_to(self.caller))
         end_membership(

@@ -17,6 +17,7 @@ def api_operation[ViewT: Callable[..., Any]](  # noqa: PLR0913 -- mostly optiona
     name: str,
     body: Any = None,
     response: Any = None,
+    media_type: str | None = None,
     status: int = 200,
     other_statuses: dict[int, str] | None = None,
     parameters: Sequence[OpenApiParameter | type[Serializer[Any]]] = (),
@@ -30,11 +31,16 @@ def api_operation[ViewT: Callable[..., Any]](  # noqa: PLR0913 -- mostly optiona
         name: the unique operation ID.
         body: the request serializer, if any.
         response: the response serializer, if any. ``many=True`` means a paginated list.
+        media_type: the media type of a response that is not JSON.
         status: the success status code.
         other_statuses: descriptions of further success codes with the same response body.
         scope: the required token scope (default: ``read``).
     """
-    responses = {status: _build_response(response, "")}
+    responses: dict[Any, OpenApiResponse] = {}
+    if media_type:
+        responses[status, media_type] = _build_response(response, "")
+    else:
+        responses[status] = _build_response(response, "")
     responses |= {
         code: _build_response(response, description)
         for code, description in (other_statuses or {}).items()

@@ -4,7 +4,7 @@ from typing import Any
 
 from django.http import HttpResponse
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema, extend_schema_serializer
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -18,8 +18,7 @@ from catalog.actions.release_legal_hold import release_legal_hold
 from catalog.actions.request_erasure import request_erasure
 from catalog.actions.set_retention import MAX_RETENTION_DAYS, set_retention
 from catalog.actions.withdraw_erasure import withdraw_erasure
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
@@ -27,7 +26,7 @@ from catalog.api.strict import (
     StrictSerializer,
 )
 from catalog.api.users import get_user_by_username
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Get, Post, Put
 from catalog.privacy.erasure_requests import require_privacy_access
 
 
@@ -102,46 +101,33 @@ class NewRetentionSerializer(StrictSerializer):
     days = StrictIntegerField(max_value=MAX_RETENTION_DAYS, allow_null=True)
 
 
-class RequestErasureView(BaseApiView):
-    """``people/{username}/erasure/``."""
+class ErasureViewSet(BaseViewSet):
+    """Requests to erase a user's personal data."""
 
-    required_scope = Scope.ADMIN
+    tag = "privacy"
+    operation_prefix = "erasures"
+    serializer_class = ErasureSerializer
 
-    @api_operation(
-        "privacy",
+    @Post(
         "Request the erasure of a user's data",
         name="erasures_request",
         body=NewErasureSerializer,
-        response=ErasureSerializer,
         status=201,
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request, username: str) -> Response:
+    def create(self, request: Request, username: str) -> Response:
         """Requires ``manage_privacy``. A second user must confirm it. Fails if a legal hold applies."""
         basis = self.validate_body(NewErasureSerializer)["basis"]
         erasure = request_erasure(get_user_by_username(username), basis=basis, by=self.caller)
         return Response(ErasureSerializer(erasure).data, status=201)
 
-
-class ErasuresView(BaseApiView):
-    """``privacy/erasures/``."""
-
-    queryset = Erasure.objects.none()
-
-    @api_operation(
-        "privacy", "List erasures", name="erasures_list", response=ErasureSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List erasures")
+    def list(self, request: Request) -> Response:
         """Newest first. Requires ``manage_privacy`` or ``view_whole_audit``."""
         require_privacy_access(self.caller)
         return self.list_response(_get_erasures(), ErasureSerializer)
 
-
-class ErasureView(BaseApiView):
-    """``privacy/erasures/{id}/``."""
-
-    @api_operation("privacy", "Get an erasure", name="erasures_read", response=ErasureSerializer)
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get an erasure")
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the status, the counts of erased data and the receipt's hash."""
         require_privacy_access(self.caller)
         return Response(
@@ -150,52 +136,18 @@ class ErasureView(BaseApiView):
             ).data
         )
 
-
-class ConfirmErasureView(BaseApiView):
-    """``privacy/erasures/{id}/confirm/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "privacy",
-        "Confirm an erasure",
-        name="erasures_confirm",
-        response=ErasureSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Confirm an erasure")
+    def confirm(self, request: Request, pk: int) -> Response:
         """Requires ``manage_privacy``. The erasure runs in the background and cannot be undone."""
         return Response(ErasureSerializer(confirm_erasure(pk, by=self.caller)).data)
 
-
-class WithdrawErasureView(BaseApiView):
-    """``privacy/erasures/{id}/withdraw/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "privacy",
-        "Withdraw an erasure",
-        name="erasures_withdraw",
-        response=ErasureSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Withdraw an erasure")
+    def withdraw(self, request: Request, pk: int) -> Response:
         """Requires ``manage_privacy``. Possible only before the erasure has run."""
         return Response(ErasureSerializer(withdraw_erasure(pk, by=self.caller)).data)
 
-
-class ErasureReceiptView(BaseApiView):
-    """``privacy/erasures/{id}/receipt/``."""
-
-    @extend_schema(
-        tags=["privacy"],
-        summary="Download an erasure receipt",
-        operation_id="erasures_receipt",
-        responses={(200, "application/zip"): OpenApiTypes.BINARY},
-        extensions={"x-scope": "read"},
-    )
-    def get(self, request: Request, pk: int) -> HttpResponse:
+    @Get("Download an erasure receipt", response=OpenApiTypes.BINARY, media_type="application/zip")
+    def receipt(self, request: Request, pk: int) -> HttpResponse:
         """Returns a ZIP file that ``gatehouse_verify.py`` can verify. The download is audited."""
         erasure = download_erasure_receipt(pk, by=self.caller)
         name = f'attachment; filename="{erasure.file_name}"'
@@ -206,84 +158,49 @@ class ErasureReceiptView(BaseApiView):
         )
 
 
-class LegalHoldsView(BaseApiView):
-    """``privacy/holds/``."""
+class LegalHoldViewSet(BaseViewSet):
+    """Legal holds."""
 
-    queryset = LegalHold.objects.none()
-    required_scope = Scope.ADMIN
+    tag = "privacy"
+    operation_prefix = "holds"
+    serializer_class = LegalHoldSerializer
 
-    @api_operation(
-        "privacy", "List legal holds", name="holds_list", response=LegalHoldSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List legal holds")
+    def list(self, request: Request) -> Response:
         """Newest first, including released holds. Requires ``manage_privacy`` or ``view_whole_audit``."""
         require_privacy_access(self.caller)
         return self.list_response(
             LegalHold.objects.select_related("placed_by", "lifted_by"), LegalHoldSerializer
         )
 
-    @api_operation(
-        "privacy",
-        "Place a legal hold",
-        name="holds_place",
-        body=NewLegalHoldSerializer,
-        response=LegalHoldSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Place a legal hold", body=NewLegalHoldSerializer, status=201)
+    def place(self, request: Request) -> Response:
         """Requires ``manage_privacy``. The data cannot be erased or pruned until the hold is released."""
         hold = place_legal_hold(**self.validate_body(NewLegalHoldSerializer), by=self.caller)
         return Response(LegalHoldSerializer(hold).data, status=201)
 
-
-class ReleaseHoldView(BaseApiView):
-    """``privacy/holds/{id}/lift/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "privacy",
-        "Release a legal hold",
-        name="holds_lift",
-        response=LegalHoldSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Release a legal hold", name="holds_lift")
+    def release(self, request: Request, pk: int) -> Response:
         """Requires ``manage_privacy``. Idempotent."""
         return Response(LegalHoldSerializer(release_legal_hold(pk, by=self.caller)).data)
 
 
-class RetentionView(BaseApiView):
-    """``privacy/retention/``."""
+class RetentionViewSet(BaseViewSet):
+    """The retention periods of the data classes."""
 
-    @api_operation(
-        "privacy",
-        "List retention periods",
-        name="retention_read",
-        response=RetentionListSerializer,
-    )
-    def get(self, request: Request) -> Response:
+    tag = "privacy"
+    operation_prefix = "retention"
+    serializer_class = RetentionSerializer
+
+    @Get("List retention periods", response=RetentionListSerializer)
+    def read(self, request: Request) -> Response:
         """Requires ``manage_privacy`` or ``view_whole_audit``."""
         require_privacy_access(self.caller)
         rows = RetentionSerializer(get_retention_classes(), many=True).data
         return Response({"results": rows})
 
-
-class RetentionClassView(BaseApiView):
-    """``privacy/retention/{name}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "privacy",
-        "Set a retention period",
-        name="retention_set",
-        body=NewRetentionSerializer,
-        response=RetentionSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request, name: str) -> Response:
+    @Put("Set a retention period", body=NewRetentionSerializer)
+    def set(self, request: Request, name: str) -> Response:
         """Requires ``manage_privacy``.
 
         Older data is deleted the next night, unless it is under a legal hold.

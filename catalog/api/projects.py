@@ -9,12 +9,10 @@ from rest_framework.response import Response
 
 from catalog.actions.create_project import create_project
 from catalog.actions.update_project import update_project
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post
 from catalog.artifacts.source_paths import MAX_PATH_LENGTH
 from catalog.models import Project, RiskTier
-from catalog.models import TokenScope as Scope
 
 
 class ProjectSerializer(serializers.Serializer[Any]):
@@ -67,57 +65,31 @@ class ProjectFilter(filters.FilterSet):
         fields = ["slug", "risk_tier"]
 
 
-class ProjectsView(BaseApiView):
-    """``projects/``."""
+class ProjectViewSet(BaseViewSet):
+    """Projects."""
 
-    queryset = Project.objects.none()
+    tag = "projects"
+    serializer_class = ProjectSerializer
     filterset_class = ProjectFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "projects",
-        "List projects",
-        name="projects_list",
-        response=ProjectSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List projects")
+    def list(self, request: Request) -> Response:
         """Newest first."""
         return self.list_response(Project.objects.visible_to(self.caller), ProjectSerializer)
 
-    @api_operation(
-        "projects",
-        "Create a project",
-        name="projects_create",
-        body=NewProjectSerializer,
-        response=ProjectSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a project", body=NewProjectSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires the global permission ``add_project``."""
         project = create_project(**self.validate_body(NewProjectSerializer), by=self.caller)
         return Response(ProjectSerializer(project).data, status=201)
 
-
-class ProjectView(BaseApiView):
-    """``projects/{slug}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation("projects", "Get a project", name="projects_read", response=ProjectSerializer)
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("Get a project")
+    def read(self, request: Request, slug: str) -> Response:
         """Returns 404 if you do not have access to the project."""
         return Response(ProjectSerializer(self.get_project(slug)).data)
 
-    @api_operation(
-        "projects",
-        "Update a project",
-        name="projects_change",
-        body=ProjectChangesSerializer,
-        response=ProjectSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, slug: str) -> Response:
+    @Patch("Update a project", body=ProjectChangesSerializer)
+    def change(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
         project = self.get_project(slug)
         changed = update_project(

@@ -9,11 +9,10 @@ from rest_framework.response import Response
 
 from catalog.actions.create_role import create_role
 from catalog.actions.update_role import update_role
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post
 from catalog.models import Role
-from catalog.models import TokenScope as Scope
 
 
 class RoleSerializer(serializers.Serializer[Any]):
@@ -54,52 +53,31 @@ class RoleFilter(filters.FilterSet):
         fields = ["slug", "built_in"]
 
 
-class RolesView(BaseApiView):
-    """``roles/``."""
+class RoleViewSet(BaseViewSet):
+    """Built-in and custom roles."""
 
-    queryset = Role.objects.none()
+    tag = "roles"
+    serializer_class = RoleSerializer
     filterset_class = RoleFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation("roles", "List roles", name="roles_list", response=RoleSerializer(many=True))
-    def get(self, request: Request) -> Response:
+    @Get("List roles")
+    def list(self, request: Request) -> Response:
         """Roles are shared by all projects."""
         return self.list_response(Role.objects.all(), RoleSerializer)
 
-    @api_operation(
-        "roles",
-        "Create a role",
-        name="roles_create",
-        body=NewRoleSerializer,
-        response=RoleSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a role", body=NewRoleSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires the global permission ``manage_people``."""
         role = create_role(**self.validate_body(NewRoleSerializer), by=self.caller)
         return Response(RoleSerializer(role).data, status=201)
 
-
-class RoleView(BaseApiView):
-    """``roles/{slug}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation("roles", "Get a role", name="roles_read", response=RoleSerializer)
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("Get a role")
+    def read(self, request: Request, slug: str) -> Response:
         """Includes the role's permissions."""
         return Response(RoleSerializer(_get_role(slug)).data)
 
-    @api_operation(
-        "roles",
-        "Update a role",
-        name="roles_change",
-        body=RoleChangesSerializer,
-        response=RoleSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, slug: str) -> Response:
+    @Patch("Update a role", body=RoleChangesSerializer)
+    def change(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``.
 
         Applies immediately to all users with the role.

@@ -9,12 +9,11 @@ from rest_framework.response import Response
 
 from catalog.actions.create_service_account import create_service_account
 from catalog.actions.deactivate_service_account import deactivate_service_account
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.pending_work import PendingWorkChoiceSerializer, should_keep_pending_work
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import ServiceAccount, User
-from catalog.models import TokenScope as Scope
 
 
 class ServiceAccountSerializer(serializers.Serializer[Any]):
@@ -41,34 +40,21 @@ class ServiceAccountFilter(filters.FilterSet):
     is_active = filters.BooleanFilter("user__is_active")
 
 
-class ServiceAccountsView(BaseApiView):
-    """``projects/{slug}/service-accounts/``."""
+class ServiceAccountViewSet(BaseViewSet):
+    """Service accounts."""
 
-    queryset = ServiceAccount.objects.none()
+    tag = "service accounts"
+    serializer_class = ServiceAccountSerializer
     filterset_class = ServiceAccountFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "service accounts",
-        "List the service accounts of a project",
-        name="service_accounts_list",
-        response=ServiceAccountSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List the service accounts of a project")
+    def list(self, request: Request, slug: str) -> Response:
         """Newest first."""
         rows = ServiceAccount.objects.filter(project=self.get_project(slug))
         return self.list_response(rows.select_related("user", "project"), ServiceAccountSerializer)
 
-    @api_operation(
-        "service accounts",
-        "Create a service account",
-        name="service_accounts_create",
-        body=NewServiceAccountSerializer,
-        response=ServiceAccountSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Create a service account", body=NewServiceAccountSerializer, status=201)
+    def create(self, request: Request, slug: str) -> Response:
         """Requires ``manage_service_accounts``.
 
         The account has no permissions until it is assigned a role.
@@ -78,37 +64,15 @@ class ServiceAccountsView(BaseApiView):
         account = create_service_account(project, **fields, by=self.caller)
         return Response(ServiceAccountSerializer(account).data, status=201)
 
-
-class ServiceAccountView(BaseApiView):
-    """``service-accounts/{username}/``."""
-
-    @api_operation(
-        "service accounts",
-        "Get a service account",
-        name="service_accounts_read",
-        response=ServiceAccountSerializer,
-    )
-    def get(self, request: Request, username: str) -> Response:
+    @Get("Get a service account")
+    def read(self, request: Request, username: str) -> Response:
         """Returns 404 if you do not have access to the account's project."""
         return Response(
             ServiceAccountSerializer(get_visible_service_account(username, self.caller)).data
         )
 
-
-class DeactivateServiceAccountView(BaseApiView):
-    """``service-accounts/{username}/deactivate/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "service accounts",
-        "Deactivate a service account",
-        name="service_accounts_deactivate",
-        body=PendingWorkChoiceSerializer,
-        response=ServiceAccountSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str) -> Response:
+    @Post("Deactivate a service account", body=PendingWorkChoiceSerializer)
+    def deactivate(self, request: Request, username: str) -> Response:
         """Requires ``manage_service_accounts``.
 
         Deactivation is permanent and revokes the account's tokens.

@@ -12,12 +12,11 @@ from catalog.actions.create_team import create_team
 from catalog.actions.remove_team_member import remove_team_member
 from catalog.actions.rename_team import rename_team
 from catalog.actions.retire_team import retire_team
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import RelatedNamesField, StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Patch, Post
 from catalog.errors import InvalidInput
 from catalog.models import Team, User
-from catalog.models import TokenScope as Scope
 
 
 class TeamSerializer(serializers.Serializer[Any]):
@@ -60,76 +59,44 @@ class TeamFilter(filters.FilterSet):
         fields = ["slug"]
 
 
-class TeamsView(BaseApiView):
-    """``teams/``."""
+class TeamViewSet(BaseViewSet):
+    """Teams and their members."""
 
-    queryset = Team.objects.none()
+    tag = "teams"
+    serializer_class = TeamSerializer
     filterset_class = TeamFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation("teams", "List teams", name="teams_list", response=TeamSerializer(many=True))
-    def get(self, request: Request) -> Response:
+    @Get("List teams")
+    def list(self, request: Request) -> Response:
         """Teams are shared by all projects and visible to all users. Retired teams are not listed."""
         return self.list_response(Team.objects.in_use().prefetch_related("members"), TeamSerializer)
 
-    @api_operation(
-        "teams",
-        "Create a team",
-        name="teams_create",
-        body=NewTeamSerializer,
-        response=TeamSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a team", body=NewTeamSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires the global permission ``manage_people``."""
         team = create_team(**self.validate_body(NewTeamSerializer), by=self.caller)
         return Response(TeamSerializer(team).data, status=201)
 
-
-class TeamView(BaseApiView):
-    """``teams/{slug}/``."""
-
-    @api_operation("teams", "Get a team", name="teams_read", response=TeamSerializer)
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("Get a team")
+    def read(self, request: Request, slug: str) -> Response:
         """Includes the team's members."""
         return Response(TeamSerializer(_get_team(slug)).data)
 
-    @api_operation(
-        "teams",
-        "Rename a team",
-        name="teams_update",
-        body=TeamChangesSerializer,
-        response=TeamSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, slug: str) -> Response:
+    @Patch("Rename a team", body=TeamChangesSerializer)
+    def update(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``."""
         team = _get_team(slug)
         renamed = rename_team(team, **self.validate_body(TeamChangesSerializer), by=self.caller)
         return Response(TeamSerializer(renamed).data)
 
-    @api_operation("teams", "Retire a team", name="teams_retire", status=204, scope=Scope.ADMIN)
-    def delete(self, request: Request, slug: str) -> Response:
+    @Delete("Retire a team", status=204)
+    def retire(self, request: Request, slug: str) -> Response:
         """Requires ``manage_people``, and a team without members. Its roles end, and its slug stays taken."""
         retire_team(_get_team(slug), by=self.caller)
         return Response(status=204)
 
-
-class TeamMembersView(BaseApiView):
-    """``teams/{slug}/members/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "teams",
-        "Add a user to a team",
-        name="teams_add_member",
-        body=NewTeamMemberSerializer,
-        response=TeamSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Add a user to a team", body=NewTeamMemberSerializer)
+    def add_member(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``. The user gets the team's roles immediately."""
         team = _get_team(slug)
         username = self.validate_body(NewTeamMemberSerializer)["user"]
@@ -138,20 +105,8 @@ class TeamMembersView(BaseApiView):
             raise InvalidInput.for_field("user", f"No user is named {username!r:.80}.")
         return Response(TeamSerializer(add_team_member(team, person, by=self.caller)).data)
 
-
-class TeamMemberView(BaseApiView):
-    """``teams/{slug}/members/{username}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "teams",
-        "Remove a user from a team",
-        name="teams_remove_member",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, slug: str, username: str) -> Response:
+    @Delete("Remove a user from a team", status=204)
+    def remove_member(self, request: Request, slug: str, username: str) -> Response:
         """Requires the global permission ``manage_people``. The user loses the team's roles immediately."""
         person = get_or_not_found(
             User.objects.filter(username=username), f"no user {username!r:.80}"

@@ -11,8 +11,7 @@ from catalog.accounts.in_progress import WorkInitiator
 from catalog.actions.issue_token import issue_token
 from catalog.actions.revoke_token import revoke_token
 from catalog.api.confirmable import ConfirmableSerializer
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.pending_work import (
     PendingWorkChoiceSerializer,
     UnfinishedWorkSerializer,
@@ -26,6 +25,7 @@ from catalog.api.strict import (
     StrictDateTimeField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import ApiToken, ServiceAccount, User
 from catalog.models import TokenScope as Scope
 from catalog.permissions import is_administrator
@@ -88,12 +88,75 @@ class TokenFilter(filters.FilterSet):
         return queryset.filter(pk__in=usable) if value else queryset.exclude(pk__in=usable)
 
 
-class BaseTokensView(BaseApiView):
-    """Base view for listing and issuing one account's tokens."""
+class TokenViewSet(BaseViewSet):
+    """The tokens of the caller and of service accounts."""
 
-    queryset = ApiToken.objects.none()
+    tag = "tokens"
+    serializer_class = TokenSerializer
     filterset_class = TokenFilter
-    required_scope = Scope.ADMIN
+
+    @Get(
+        "List the tokens of a service account",
+        name="service_account_tokens_list",
+        response=TokenSerializer(many=True),
+    )
+    def list_for_account(self, request: Request, username: str) -> Response:
+        """Includes revoked and expired tokens."""
+        return self.list_tokens(get_visible_service_account(username, self.caller).user)
+
+    @Post(
+        "Issue a token for a service account",
+        name="service_account_tokens_issue",
+        body=NewTokenSerializer,
+        response=IssuedTokenSerializer,
+        status=201,
+    )
+    def issue_for_account(self, request: Request, username: str) -> Response:
+        """Requires ``manage_service_accounts``. The token's value is returned only in this response."""
+        return self.create_token(get_visible_service_account(username, self.caller).user)
+
+    @Get("List your tokens", name="my_tokens_list")
+    def list(self, request: Request) -> Response:
+        """Includes revoked and expired tokens."""
+        return self.list_tokens(self.caller)
+
+    @Post(
+        "Issue a personal token",
+        name="my_tokens_issue",
+        body=NewTokenSerializer,
+        response=IssuedTokenSerializer,
+        status=201,
+    )
+    def issue(self, request: Request) -> Response:
+        """The new token cannot have more scopes than the current one. Its value is returned only once."""
+        return self.create_token(self.caller)
+
+    @Get("Get a token", response=TokenDetailSerializer)
+    def read(self, request: Request, pk: int) -> Response:
+        """Includes the unfinished work that the token started.
+
+        ``audit/events/?token=`` lists its activity.
+        """
+        token = get_or_not_found(_get_visible_tokens(self.caller).filter(pk=pk), f"no token {pk}")
+        work = serialize_unfinished_work(WorkInitiator(token.user, token), self.caller)
+        return Response(TokenSerializer(token).data | {"under_way": work})
+
+    @Post("Revoke a token", body=PendingWorkChoiceSerializer)
+    def revoke(self, request: Request, pk: int) -> Response:
+        """Revokes your own token or one of a service account that you manage. Idempotent.
+
+        Pending work that the token started is stopped. To keep it, for example when rotating a
+        pipeline's token, send ``under_way: "go_on"``.
+        """
+        token = get_or_not_found(_get_visible_tokens(self.caller).filter(pk=pk), f"no token {pk}")
+        keep_pending_work = should_keep_pending_work(
+            self.validate_body(PendingWorkChoiceSerializer)
+        )
+        return Response(
+            TokenSerializer(
+                revoke_token(token, keep_pending_work=keep_pending_work, by=self.caller)
+            ).data
+        )
 
     def list_tokens(self, account: User) -> Response:
         """Return a page of the account's tokens."""
@@ -112,101 +175,6 @@ class BaseTokensView(BaseApiView):
         response["Cache-Control"] = "no-store"
         response.kept_instead = data | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
         return response
-
-
-class ServiceAccountTokensView(BaseTokensView):
-    """``service-accounts/{username}/tokens/``."""
-
-    @api_operation(
-        "tokens",
-        "List the tokens of a service account",
-        name="service_account_tokens_list",
-        response=TokenSerializer(many=True),
-    )
-    def get(self, request: Request, username: str) -> Response:
-        """Includes revoked and expired tokens."""
-        return self.list_tokens(get_visible_service_account(username, self.caller).user)
-
-    @api_operation(
-        "tokens",
-        "Issue a token for a service account",
-        name="service_account_tokens_issue",
-        body=NewTokenSerializer,
-        response=IssuedTokenSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str) -> Response:
-        """Requires ``manage_service_accounts``. The token's value is returned only in this response."""
-        return self.create_token(get_visible_service_account(username, self.caller).user)
-
-
-class MyTokensView(BaseTokensView):
-    """``me/tokens/``."""
-
-    @api_operation(
-        "tokens", "List your tokens", name="my_tokens_list", response=TokenSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
-        """Includes revoked and expired tokens."""
-        return self.list_tokens(self.caller)
-
-    @api_operation(
-        "tokens",
-        "Issue a personal token",
-        name="my_tokens_issue",
-        body=NewTokenSerializer,
-        response=IssuedTokenSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
-        """The new token cannot have more scopes than the current one. Its value is returned only once."""
-        return self.create_token(self.caller)
-
-
-class TokenView(BaseApiView):
-    """``tokens/{id}/``."""
-
-    @api_operation("tokens", "Get a token", name="tokens_read", response=TokenDetailSerializer)
-    def get(self, request: Request, pk: int) -> Response:
-        """Includes the unfinished work that the token started.
-
-        ``audit/events/?token=`` lists its activity.
-        """
-        token = get_or_not_found(_get_visible_tokens(self.caller).filter(pk=pk), f"no token {pk}")
-        work = serialize_unfinished_work(WorkInitiator(token.user, token), self.caller)
-        return Response(TokenSerializer(token).data | {"under_way": work})
-
-
-class RevokeTokenView(BaseApiView):
-    """``tokens/{id}/revoke/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "tokens",
-        "Revoke a token",
-        name="tokens_revoke",
-        body=PendingWorkChoiceSerializer,
-        response=TokenSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
-        """Revokes your own token or one of a service account that you manage. Idempotent.
-
-        Pending work that the token started is stopped. To keep it, for example when rotating a
-        pipeline's token, send ``under_way: "go_on"``.
-        """
-        token = get_or_not_found(_get_visible_tokens(self.caller).filter(pk=pk), f"no token {pk}")
-        keep_pending_work = should_keep_pending_work(
-            self.validate_body(PendingWorkChoiceSerializer)
-        )
-        return Response(
-            TokenSerializer(
-                revoke_token(token, keep_pending_work=keep_pending_work, by=self.caller)
-            ).data
-        )
 
 
 def _get_visible_tokens(caller: User) -> QuerySet[ApiToken]:

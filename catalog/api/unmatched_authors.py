@@ -11,10 +11,10 @@ from catalog.actions.identity_claims import (
     confirm_identity_claim,
     reject_identity_claim,
 )
-from catalog.api.endpoint import BaseApiView, get_or_not_found
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.identities import NewIdentitySerializer
-from catalog.api.openapi import api_operation
 from catalog.api.users import IdentitySerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.artifacts.unmatched_authors import find_unmatched_authors, get_claims
 from catalog.models import IdentityClaim, IdentityKind
 from catalog.models import TokenScope as Scope
@@ -50,63 +50,36 @@ class UnmatchedAuthorsSerializer(serializers.Serializer[Any]):
     results = UnmatchedAuthorSerializer(many=True)
 
 
-class AuthorsEndpoint(BaseApiView):
-    def get_claim(self, slug: str, pk: int) -> IdentityClaim:
-        return get_or_not_found(
-            get_claims(self.get_project(slug)).filter(pk=pk), f"no match request {pk}"
-        )
+class UnmatchedAuthorViewSet(BaseViewSet):
+    """A project's unmatched authors, and the claims to be one of them."""
 
+    tag = "people"
+    operation_prefix = "unmatched_authors"
 
-class UnmatchedAuthorsView(AuthorsEndpoint):
-    """``projects/{slug}/unmatched-authors/``."""
-
-    @api_operation(
-        "people",
-        "List unmatched authors",
-        name="unmatched_authors_list",
-        response=UnmatchedAuthorsSerializer,
+    @Get(
+        "List unmatched authors", name="unmatched_authors_list", response=UnmatchedAuthorsSerializer
     )
-    def get(self, request: Request, slug: str) -> Response:
+    def list_all(self, request: Request, slug: str) -> Response:
         """Leaves out Git providers, dependency bots and coding agents, which need no account."""
         authors = find_unmatched_authors(self.get_project(slug))
         return Response(UnmatchedAuthorsSerializer({"results": authors}).data)
 
-
-class ClaimsView(AuthorsEndpoint):
-    """``projects/{slug}/unmatched-authors/claims/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "people",
+    @Post(
         "Request a match with an author",
-        name="unmatched_authors_claim",
         body=NewIdentitySerializer,
         response=IdentityClaimSerializer,
         status=201,
         scope=Scope.APPROVE,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def claim(self, request: Request, slug: str) -> Response:
         """You count as this author at once. The author stays unknown until someone else confirms it."""
         claim = claim_identity(
             self.get_project(slug), **self.validate_body(NewIdentitySerializer), by=self.caller
         )
         return Response(IdentityClaimSerializer(claim).data, status=201)
 
-
-class ConfirmClaimView(AuthorsEndpoint):
-    """``projects/{slug}/unmatched-authors/claims/{id}/confirm/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "people",
-        "Verify a match request",
-        name="unmatched_authors_confirm",
-        response=IdentitySerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, slug: str, pk: int) -> Response:
+    @Post("Verify a match request", response=IdentitySerializer, scope=Scope.APPROVE)
+    def confirm(self, request: Request, slug: str, pk: int) -> Response:
         """Requires ``manage_people``, or ``approve_change`` or ``manage_members`` in all their projects."""
         return Response(
             IdentitySerializer(
@@ -114,20 +87,13 @@ class ConfirmClaimView(AuthorsEndpoint):
             ).data
         )
 
-
-class RejectClaimView(AuthorsEndpoint):
-    """``projects/{slug}/unmatched-authors/claims/{id}/reject/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "people",
-        "Reject a match request",
-        name="unmatched_authors_reject",
-        status=204,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, slug: str, pk: int) -> Response:
+    @Post("Reject a match request", status=204, scope=Scope.APPROVE)
+    def reject(self, request: Request, slug: str, pk: int) -> Response:
         """Requires the same permissions as confirming it. You cannot decide your own claim."""
         reject_identity_claim(self.get_claim(slug, pk), by=self.caller)
         return Response(status=204)
+
+    def get_claim(self, slug: str, pk: int) -> IdentityClaim:
+        return get_or_not_found(
+            get_claims(self.get_project(slug)).filter(pk=pk), f"no match request {pk}"
+        )

@@ -13,12 +13,11 @@ from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.reactivate_user import reactivate_user
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.actions.update_user import update_user
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.pending_work import PendingWorkChoiceSerializer, should_keep_pending_work
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post, Put
 from catalog.models import Identity, IdentityKind, User, UserKind
-from catalog.models import TokenScope as Scope
 from catalog.permissions import GlobalPermission, is_administrator
 
 
@@ -83,74 +82,40 @@ class UserFilter(filters.FilterSet):
     is_active = filters.BooleanFilter("is_active")
 
 
-class UsersView(BaseApiView):
-    """``people/``."""
+class UserViewSet(BaseViewSet):
+    """Personal accounts."""
 
-    queryset = User.objects.none()
+    tag = "people"
+    serializer_class = UserDetailSerializer
     filterset_class = UserFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation("people", "List users", name="people_list", response=UserSerializer(many=True))
-    def get(self, request: Request) -> Response:
+    @Get("List users", response=UserSerializer(many=True))
+    def list(self, request: Request) -> Response:
         """Newest first. Service accounts are listed per project."""
         return self.list_response(User.objects.filter(kind=UserKind.PERSON), UserSerializer)
 
-    @api_operation(
-        "people",
-        "Create a user",
-        name="people_create",
-        body=NewUserSerializer,
-        response=UserDetailSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a user", body=NewUserSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires the global permission ``manage_people``. The new user has no roles."""
         person = create_user(
             **self.validate_body(NewUserSerializer), password_is_given=True, by=self.caller
         )
         return Response(_serialize_user(person, self.caller), status=201)
 
-
-class UserView(BaseApiView):
-    """``people/{username}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation("people", "Get a user", name="people_read", response=UserDetailSerializer)
-    def get(self, request: Request, username: str) -> Response:
+    @Get("Get a user")
+    def read(self, request: Request, username: str) -> Response:
         """Email, identities and permissions are null unless you are this user or have ``manage_people``."""
         return Response(_serialize_user(get_user_by_username(username), self.caller))
 
-    @api_operation(
-        "people",
-        "Update a user",
-        name="people_change",
-        body=UserUpdateSerializer,
-        response=UserDetailSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, username: str) -> Response:
+    @Patch("Update a user", body=UserUpdateSerializer)
+    def change(self, request: Request, username: str) -> Response:
         """Requires the global permission ``manage_people``, except for your own name and job title."""
         fields = self.validate_body(UserUpdateSerializer)
         person = update_user(get_user_by_username(username), **fields, by=self.caller)
         return Response(_serialize_user(person, self.caller))
 
-
-class DeactivateUserView(BaseApiView):
-    """``people/{username}/deactivate/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "people",
-        "Deactivate a user",
-        name="people_deactivate",
-        body=PendingWorkChoiceSerializer,
-        response=UserDetailSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str) -> Response:
+    @Post("Deactivate a user", body=PendingWorkChoiceSerializer)
+    def deactivate(self, request: Request, username: str) -> Response:
         """Requires ``manage_people``.
 
         Revokes the user's tokens permanently; past decisions stay on record.
@@ -165,39 +130,14 @@ class DeactivateUserView(BaseApiView):
         )
         return Response(_serialize_user(person, self.caller))
 
-
-class ReactivateUserView(BaseApiView):
-    """``people/{username}/reactivate/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "people",
-        "Reactivate a user",
-        name="people_reactivate",
-        response=UserDetailSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str) -> Response:
+    @Post("Reactivate a user")
+    def reactivate(self, request: Request, username: str) -> Response:
         """Requires ``manage_people``. Unexpired roles apply again, and tokens stay revoked."""
         person = reactivate_user(get_user_by_username(username), by=self.caller)
         return Response(_serialize_user(person, self.caller))
 
-
-class GlobalPermissionsView(BaseApiView):
-    """``people/{username}/portal-permissions/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "people",
-        "Set a user's global permissions",
-        name="people_portal_permissions",
-        body=GlobalPermissionsSerializer,
-        response=UserDetailSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request, username: str) -> Response:
+    @Put("Set a user's global permissions", body=GlobalPermissionsSerializer)
+    def portal_permissions(self, request: Request, username: str) -> Response:
         """Superusers only."""
         permissions = self.validate_body(GlobalPermissionsSerializer)["permissions"]
         person = set_global_permissions(

@@ -9,15 +9,13 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.access.account_authority import require_superuser
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictDateTimeField,
     StrictSerializer,
 )
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from catalog.secrets.actions import (
     MANAGE_BINDINGS_ACTION,
     create_secret_binding,
@@ -59,47 +57,33 @@ class NewSecretSerializer(StrictSerializer):
     )
 
 
-class SecretsView(BaseApiView):
-    """``projects/{slug}/secrets/``."""
+class SecretViewSet(BaseViewSet):
+    """The secrets that a project stores."""
 
-    queryset = StoredSecret.objects.none()
+    tag = "secrets"
+    serializer_class = SecretSerializer
 
-    @api_operation(
-        "secrets",
-        "List a project's secrets",
-        name="secrets_list",
-        response=SecretSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's secrets")
+    def list(self, request: Request, slug: str) -> Response:
         """Returns names and hosts, never values."""
         secrets = StoredSecret.objects.active().filter(project=self.get_project(slug))
         return self.list_response(secrets.select_related("updated_by"), SecretSerializer)
 
-    @api_operation(
-        "secrets",
+    @Post(
         "Add or rotate a secret",
-        name="secrets_set",
         body=NewSecretSerializer,
-        response=SecretSerializer,
         status=201,
         other_statuses={200: "The secret existed and was rotated."},
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def set(self, request: Request, slug: str) -> Response:
         """Needs a second person if a protected environment's target or gate uses the name."""
         project = self.get_project(slug)
         fields = self.validate_body(NewSecretSerializer)
         secret, is_new = set_secret(project, **fields, by=self.caller)
         return Response(SecretSerializer(secret).data, status=201 if is_new else 200)
 
-
-class SecretView(BaseApiView):
-    """``projects/{slug}/secrets/{name}/``."""
-
-    @api_operation(
-        "secrets", "Delete a secret", name="secrets_delete", status=204, scope=Scope.ADMIN
-    )
-    def delete(self, request: Request, slug: str, name: str) -> Response:
+    @Delete("Delete a secret", name="secrets_delete", status=204)
+    def destroy(self, request: Request, slug: str, name: str) -> Response:
         """Integrations that use the secret fail from their next use."""
         delete_secret(self.get_project(slug), name, by=self.caller)
         return Response(status=204)
@@ -147,34 +131,23 @@ class SecretBindingFilter(filters.FilterSet):
     active = filters.BooleanFilter("revoked_at", lookup_expr="isnull")
 
 
-class SecretBindingsView(BaseApiView):
-    """``secret-bindings/``."""
+class SecretBindingViewSet(BaseViewSet):
+    """The bindings of secret files."""
 
-    queryset = SecretBinding.objects.none()
+    tag = "secrets"
+    operation_prefix = "secret_bindings"
+    serializer_class = SecretBindingSerializer
     filterset_class = SecretBindingFilter
 
-    @api_operation(
-        "secrets",
-        "List secret bindings",
-        name="secret_bindings_list",
-        response=SecretBindingSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List secret bindings")
+    def list(self, request: Request) -> Response:
         """Administrators only. Includes revoked bindings unless ``active=true``."""
         require_superuser(self.caller, MANAGE_BINDINGS_ACTION)
         bindings = SecretBinding.objects.select_related("project", "created_by")
         return self.list_response(bindings, SecretBindingSerializer)
 
-    @api_operation(
-        "secrets",
-        "Bind a secret",
-        name="secret_bindings_create",
-        body=NewSecretBindingSerializer,
-        response=SecretBindingSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Bind a secret", body=NewSecretBindingSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Administrators only."""
         fields = self.validate_body(NewSecretBindingSerializer)
         slug, source = fields.pop("project", None), fields.pop("directory")
@@ -182,25 +155,15 @@ class SecretBindingsView(BaseApiView):
         binding = create_secret_binding(**fields, source=source, project=project, by=self.caller)
         return Response(SecretBindingSerializer(binding).data, status=201)
 
-
-class RevokeSecretBindingView(BaseApiView):
-    """``secret-bindings/{id}/revoke/``."""
-
-    @api_operation(
-        "secrets",
-        "Revoke a secret binding",
-        name="secret_bindings_revoke",
-        response=SecretBindingSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Revoke a secret binding")
+    def revoke(self, request: Request, pk: int) -> Response:
         """Administrators only. References that depend on the binding fail from their next use."""
         return Response(SecretBindingSerializer(revoke_secret_binding(pk, by=self.caller)).data)
 
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path("projects/<slug:slug>/secrets/", SecretsView.as_view()),
-    path("projects/<slug:slug>/secrets/<str:name>/", SecretView.as_view()),
-    path("secret-bindings/", SecretBindingsView.as_view()),
-    path("secret-bindings/<int:pk>/revoke/", RevokeSecretBindingView.as_view()),
+    path("projects/<slug:slug>/secrets/", SecretViewSet.as_route("list", "set")),
+    path("projects/<slug:slug>/secrets/<str:name>/", SecretViewSet.as_route("destroy")),
+    path("secret-bindings/", SecretBindingViewSet.as_route("list", "create")),
+    path("secret-bindings/<int:pk>/revoke/", SecretBindingViewSet.as_route("revoke")),
 ]

@@ -27,6 +27,8 @@ class Route:
 
     @property
     def methods(self) -> list[str]:
+        if hasattr(self.view, "actions"):  # one route of a view set
+            return [method for method in ("get", *WRITE_METHODS) if method in self.view.actions]
         view_class = getattr(self.view, "view_class", None)
         if view_class is None:
             return ["get", "post"]
