@@ -4,6 +4,7 @@ The report contains task arguments, which can include passwords, so the file is 
 source: `plugins/callback/json.py`.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import BinaryIO, Final
 
@@ -27,7 +28,7 @@ class Ansible(Kind):
     """The `ansible` evidence kind: host and task counts of a playbook run."""
 
     kind = "ansible"
-    version = "1"
+    version = "2"
     title = "Ansible run"
     report = "Ansible report"
     hint = "Ansible: results of a playbook run or check"
@@ -75,7 +76,7 @@ class Ansible(Kind):
             "hosts": len(hosts),
             "changed_hosts": sum(_get_count(host, "changed") > 0 for host in hosts),
             **totals,
-            "failed_tasks": list(_iter_failed_tasks(report))[:_MAX_FAILED_TASKS],
+            "failed_tasks": _list_failed_tasks(report)[:_MAX_FAILED_TASKS],
         }
         outcome, summary = _evaluate_outcome(len(hosts), totals)
         name = get_text(next(iter_objects(report["plays"]), {}), "play", "name")
@@ -99,23 +100,47 @@ def _get_count(host: Facts, name: str) -> int:
     return int(to_float(host.get(name)) or 0)
 
 
-def _iter_failed_tasks(report: Facts) -> Iterator[dict[str, Json]]:
-    """Yield the task and host of each failure. Messages are omitted because they can contain passwords."""
+def _list_failed_tasks(report: Facts) -> list[Json]:
+    """Return the task and host of each failure that was neither ignored nor rescued.
+
+    The report marks ignored and rescued tasks as failed too, but leaves them out of the host's
+    counts. A real failure ends the host's run, so its last failures are the counted ones.
+    Messages are omitted because they can contain passwords.
+    """
+    remaining: Counter[tuple[str, str]] = Counter()
+    for host, counts in as_mapping(report["stats"]).items():
+        for name in ("failures", "unreachable"):
+            remaining[host, name] = _get_count(as_mapping(counts), name)
+    failures: list[Json] = []
+    for task, host, name in reversed(list(_iter_errors(report))):
+        if remaining[host, name] > 0:
+            remaining[host, name] -= 1
+            failures.append({"task": truncate_line(task, 200), "host": truncate_line(host, 200)})
+    return failures[::-1]
+
+
+def _iter_errors(report: Facts) -> Iterator[tuple[str, str, str]]:
+    """Yield the task and host of each error, and the name of the count that would include it."""
     for play in iter_objects(report.get("plays")):
         for task in iter_objects(play.get("tasks")):
+            title = get_text(task, "task", "name")
             for host, result in as_mapping(task.get("hosts")).items():
-                host_result = as_mapping(result)
-                if host_result.get("failed") is True or host_result.get("unreachable") is True:
-                    yield {
-                        "task": truncate_line(get_text(task, "task", "name"), 200),
-                        "host": truncate_line(host, 200),
-                    }
+                if as_mapping(result).get("unreachable") is True:
+                    yield title, host, "unreachable"
+                elif as_mapping(result).get("failed") is True:
+                    yield title, host, "failures"
 
 
 def _evaluate_outcome(hosts: int, totals: dict[str, int]) -> tuple[EvidenceOutcome, str]:
     if not hosts:
         return EvidenceOutcome.INCONCLUSIVE, "The playbook matched no hosts."
-    parts = [f"{totals[name]} {name}" for name in _COUNT_FACTS if totals[name]]
+    parts = [_format_count(name, totals[name]) for name in _COUNT_FACTS if totals[name]]
     summary = f"{hosts} host{'s'[: hosts > 1]}: {', '.join(parts) or 'nothing changed'}."
     has_failures = totals["failures"] or totals["unreachable"]
     return EvidenceOutcome.FAIL if has_failures else EvidenceOutcome.PASS, summary
+
+
+def _format_count(name: str, count: int) -> str:
+    if name == "failures" and count == 1:
+        return "1 failure"
+    return f"{count} {name}"
