@@ -343,4 +343,6 @@ def _format_summary(log: _SarifLog, counts: Counter[str]) -> str:
             f"{tool} did not scan anything: the report has no results list or no scanned artifacts."
         )
     parts = [f"{counts[name]} {name}" for name in _COUNTED_SEVERITIES if counts[name]]
+    if not parts and counts[SUPPRESSED]:
+        return f"{tool} found only suppressed issues ({counts[SUPPRESSED]})."
     return f"{tool} found {', '.join(parts) or 'no issues'}."

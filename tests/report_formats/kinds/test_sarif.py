@@ -200,6 +200,11 @@ def test_medium_findings_alone_pass():
     assert parse(run({"ruleId": "log"})).outcome is EvidenceOutcome.PASS
 
 
+def test_summary_says_that_all_findings_are_suppressed():
+    parsed = parse(run({"ruleId": "log", "suppressions": [{"kind": "inSource"}]}))
+    assert parsed.summary == "scanner found only suppressed issues (1)."
+
+
 def test_empty_results_list_passes():
     parsed = parse(run())
     assert parsed.outcome is EvidenceOutcome.PASS
