@@ -30,11 +30,11 @@ def env_str(name: str, default: str | None = None) -> str:
 
 
 def env_bool(name: str, *, default: bool) -> bool:
-    """Return a boolean. Accepts only ``True`` and ``False``."""
+    """Return a boolean. Accepts ``true`` and ``false``, in any case."""
     value = env_str(name, str(default))
-    if value not in {"True", "False"}:
+    if value.lower() not in {"true", "false"}:
         raise ImproperlyConfigured(f"{name} must be True or False, not {value!r}.")
-    return value == "True"
+    return value.lower() == "true"
 
 
 def env_int(name: str, *, default: int, minimum: int | None = None) -> int:

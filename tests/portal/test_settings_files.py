@@ -27,3 +27,17 @@ def test_missing_file_names_the_setting(tmp_path, monkeypatch):
     monkeypatch.setenv("EXAMPLE_FILE", str(tmp_path / "missing"))
     with pytest.raises(ImproperlyConfigured, match="Cannot read EXAMPLE_FILE"):
         env_str("EXAMPLE")
+
+
+@pytest.mark.parametrize(
+    ("text", "value"), [("false", False), ("FALSE", False), ("true", True), ("True", True)]
+)
+def test_boolean_ignores_case(text, value, monkeypatch):
+    monkeypatch.setenv("EXAMPLE", text)
+    assert env_bool("EXAMPLE", default=not value) is value
+
+
+def test_boolean_rejects_other_words(monkeypatch):
+    monkeypatch.setenv("EXAMPLE", "flase")
+    with pytest.raises(ImproperlyConfigured, match="EXAMPLE must be True or False, not 'flase'"):
+        env_bool("EXAMPLE", default=False)
