@@ -41,10 +41,6 @@ class ParserRegistry:
             self._loaded[kind] = _load_parser(kind, self._paths[kind])
         return self._loaded[kind]
 
-    def load_all(self) -> tuple[Parser, ...]:
-        """Load every parser, so that an invalid path fails at startup."""
-        return tuple(self.get(kind) for kind in self.kinds)
-
 
 def _load_parser(kind: str, path: str) -> Parser:
     module_name, _, class_name = path.rpartition(".")

@@ -47,10 +47,6 @@ class MonitoringStack:
         return f"http://127.0.0.1:{self.prometheus_port}"
 
     @property
-    def alertmanager_url(self) -> str:
-        return f"http://127.0.0.1:{self.alertmanager_port}"
-
-    @property
     def token(self) -> Path:
         """The file with the token that Alertmanager uses to post alerts (mode 0600)."""
         return self.home / "token"

@@ -143,18 +143,6 @@ def load_change_request_data(number: int, user: User) -> ChangeRequestData | Non
     return _build_data(orjson.loads(rows[0][0]), user) if rows else None
 
 
-def load_unrestricted_data(change_request: ChangeRequest) -> ChangeRequestData:
-    """Load a change request as its requester sees it, even if they have lost access."""
-    user = change_request.requested_by
-    params = {
-        "number": change_request.pk,
-        "under_way": _IN_PROGRESS_STATES,
-        "sees_everything": True,
-    }
-    [(row,)] = fetch_rows(_DETAIL_SQL, get_visibility_parameters(user) | params)
-    return _build_data(orjson.loads(row), user)
-
-
 def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
     project = build_instance(Project, data["project"])
     environments = [build_instance(Environment, row, project=project) for row in data["path"] or ()]

@@ -22,8 +22,9 @@ def test_parser_is_loaded_once():
 def test_every_parser_has_its_kind_and_a_version():
     registry = ParserRegistry(PATHS)
     assert registry.kinds == ("junit", "metrics", "sarif")
-    assert [parser.kind for parser in registry.load_all()] == ["junit", "metrics", "sarif"]
-    assert all(parser.version for parser in registry.load_all())
+    for kind in registry.kinds:
+        assert registry.get(kind).kind == kind
+        assert registry.get(kind).version
 
 
 def test_unknown_kind_error_lists_known_kinds():
@@ -46,4 +47,4 @@ def test_invalid_path_raises_load_error(path):
 
 def test_parser_for_another_kind_is_rejected():
     with pytest.raises(ParserLoadError, match="kind metrics, not junit"):
-        ParserRegistry({"junit": PATHS["metrics"]}).load_all()
+        ParserRegistry({"junit": PATHS["metrics"]}).get("junit")

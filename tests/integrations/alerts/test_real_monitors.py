@@ -71,9 +71,13 @@ def monitors(live_server, tmp_path_factory):
     with ExitStack() as stack:
         stack.enter_context(running(servers.prometheus_command(), home / "prometheus.log"))
         stack.enter_context(running(servers.alertmanager_command(), home / "alertmanager.log"))
-        for url in (servers.url, servers.alertmanager_url):
+        for url in (servers.url, get_alertmanager_url(servers)):
             wait_for(lambda url=url: is_ready(f"{url}/-/ready"))
         yield servers
+
+
+def get_alertmanager_url(stack):
+    return f"http://127.0.0.1:{stack.alertmanager_port}"
 
 
 def is_ready(url):
@@ -174,11 +178,11 @@ def test_alertmanager_delivers_alerts_with_documented_config(transactional_db, m
             "startsAt": "2026-12-01T10:00:00Z",
             **fields,
         }
-        url = f"{monitors.alertmanager_url}/api/v2/alerts"
+        url = f"{get_alertmanager_url(monitors)}/api/v2/alerts"
         httpx.post(url, json=[alert]).raise_for_status()
 
     def count_notifications():
-        text = plain_http.get(f"{monitors.alertmanager_url}/metrics").text
+        text = plain_http.get(f"{get_alertmanager_url(monitors)}/metrics").text
         sent = re.search(r'notifications_total\{integration="webhook"\} (\d+)', text)
         failed = re.findall(r'notifications_failed_total\{integration="webhook".*?\} (\d+)', text)
         assert set(failed) <= {"0"}
