@@ -12,11 +12,18 @@ from common.forms.numbers import NumberField
 from releases.forms.policies import make_unique_name
 from releases.forms.policy_draft import APPROVAL_SCOPES, get_rule_list, get_rule_title
 from releases.forms.policy_rules.base import Path, RuleForm, build_checkboxes
-from releases.forms.policy_rules.fields import ArtifactsField, PathsField
+from releases.forms.policy_rules.fields import ArtifactsField, PathsField, TeamsField
 from releases.policy.document.conditions import CONFIGURATION_KIND
 from releases.policy_names.recent_builds import RecentBuilds
 
 MAX_REQUIRED_APPROVALS: Final = 20
+MAX_CHANGED_ARTIFACTS: Final = 200
+VERSION_INCREASES: Final = (
+    ("", "No limit"),
+    ("patch", "Patch (1.4.1 to 1.4.2)"),
+    ("minor", "Minor (1.4.1 to 1.5.0)"),
+    ("major", "Major (1.4.1 to 2.0.0)"),
+)
 
 
 class ApprovalRuleForm(RuleForm):
@@ -44,7 +51,7 @@ class ApprovalRuleForm(RuleForm):
             self._add_condition()
         is_used = self.rule.keys() & {"teams", "users", "model_risk_tiers"}
         self.start_section("" if is_used else "Teams, users and risk tiers")
-        self.add(ListField(label="Teams"), "teams")
+        self.add(TeamsField(label="Teams"), "teams")
         self.add(ListField(label="Usernames"), "users")
         self.add(
             build_checkboxes("Only for models in these risk tiers", RiskTier.choices),
@@ -80,9 +87,28 @@ class StandardChangesForm(RuleForm):
     def __init__(self, data: Any, document: dict[str, Any], builds: RecentBuilds) -> None:
         super().__init__(data, {"standard": {}, **document}, ("standard",), builds)
         hint = (
-            "A change that passed all of them needs no approval, unless a rule's condition matches."
+            "A promotion that meets every condition on this form needs no approval, unless a rule's "
+            "condition matches. Without any condition, no change is standard."
         )
         self.add(build_checkboxes("Required gates", _list_gates(document), hint), "checked_by")
+        field = build_checkboxes("Only these kinds may change", ArtifactKind.choices)
+        self.add(field, "touches", "kinds")
+        hint = "For example: api, credit-*"
+        field = ArtifactsField(builds, label="Only these artifacts may change", help_text=hint)
+        self.add(field, "touches", "artifacts")
+        field = NumberField(
+            label="Maximum number of changed artifacts",
+            required=False,
+            min_value=1,
+            max_value=MAX_CHANGED_ARTIFACTS,
+        )
+        self.add(field, "max_artifacts")
+        field = forms.ChoiceField(
+            label="Largest version increase", choices=VERSION_INCREASES, required=False
+        )
+        self.add(field, "largest_jump")
+        field = build_checkboxes("Only in projects of these risk tiers", RiskTier.choices)
+        self.add(field, "risk_tiers")
 
     def apply_changes(self) -> None:
         super().apply_changes()

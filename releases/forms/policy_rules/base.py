@@ -83,7 +83,7 @@ class RuleForm(forms.Form):
             value = parent[key] = self.cleaned_data[name]
             if value in forms.Field.empty_values:
                 del parent[key]
-            if not parent and parents in (["when"], ["applies_to"]):
+            if not parent and parents in (["when"], ["applies_to"], ["touches"]):
                 del self.rule[str(parents[0])]
 
     def clean(self) -> None:

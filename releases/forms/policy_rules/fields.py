@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from django import forms
 
+from catalog.models import Team
 from common.forms.lists import ListField, build_ambiguity_error
 from common.forms.numbers import NumberField, Percent, format_number, has_percent_sign
 from common.path_patterns import matches_glob
@@ -117,6 +118,13 @@ class ArtifactsField(ListField):
         if all(any(matches_glob(name, word) for name in names) for word in words):
             return words
         raise build_ambiguity_error(words)
+
+
+class TeamsField(ListField):
+    def split_words(self, words: list[str]) -> list[str]:
+        """Keep a team's name whole, so that its check can suggest the slug."""
+        name = " ".join(words)
+        return [name] if Team.objects.filter(name__iexact=name).exists() else words
 
 
 class LicensesField(ListField):

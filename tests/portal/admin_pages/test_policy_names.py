@@ -81,6 +81,7 @@ def test_typed_value_is_stored_as_meant(editor, key, field, typed, stored):
         ("approvals:0", "users", "@acme/dba", "enter dba under Teams"),
         ("approvals:0", "users", "zed", "No user has the username zed"),
         ("approvals:0", "teams", "@acme/dba", "Did you mean dba?"),
+        ("approvals:0", "teams", "Database Admins", "Did you mean dba?"),
         ("gates:0", "applies_to_artifacts", "ghcr.example/shop/api:1.0", "such as api"),
         ("gates:2", "licenses_deny", "SSLP-1.0", "Did you mean SSPL-1.0?"),
         ("approvals:0", "when_paths", "docs/My Notes/, *.sql", "put it in quotes"),
@@ -91,7 +92,7 @@ def test_typed_value_is_stored_as_meant(editor, key, field, typed, stored):
     ],
 )
 def test_form_rejects_mistake_and_keeps_the_input(editor, key, field, typed, advice):
-    create_team(slug="dba", name="Database", by=factories.admin())
+    create_team(slug="dba", name="Database Admins", by=factories.admin())
     page = editor.submit(DOCUMENT, key, "save", **{field: typed})
     form = page.context["form"]
     assert page.status_code == 422 and advice in form.errors[field][0]

@@ -64,6 +64,21 @@ def test_preset_gates_can_be_removed_and_added_back(editor, name):
     assert editor.edit(document, "standard", **preset.get("standard", {})) == preset
 
 
+def test_standard_changes_are_defined_and_removed_with_fields(editor):
+    original = PRESETS["small-team"]
+    fields = {"risk_tiers": ["low"], "max_artifacts": 1, "largest_jump": "patch"}
+    document = editor.edit(
+        original, "standard", touches_kinds=["image"], touches_artifacts="api", **fields
+    )
+    assert document["standard"] == {"touches": {"kinds": ["image"], "artifacts": ["api"]}, **fields}
+    assert editor.edit(document, "standard") == document
+
+    cleared = {"touches_kinds": [], "touches_artifacts": "", "risk_tiers": []}
+    assert (
+        editor.edit(document, "standard", max_artifacts="", largest_jump="", **cleared) == original
+    )
+
+
 @pytest.mark.parametrize("name", PRESETS)
 def test_preset_rules_can_be_removed_and_added_back(editor, name):
     document = preset = PRESETS[name]
