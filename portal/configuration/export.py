@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 from typing import Any, Final
 
 import yaml
-from django.db.models import Prefetch
+from django.db.models import Prefetch, Q
 
 from catalog.errors import NotFound
 from catalog.models import Environment, Project, Role, Team, User
@@ -55,8 +55,8 @@ def export_configuration(user: User, slug: str = "") -> str:
         "roles": [without_empty({"slug": role.slug, **describe_role(role)}) for role in roles],
         "teams": [_export_team(team) for team in teams],
         "clusters": _export_clusters(states, user),
-        "policies": [_export_policy(policy) for policy in policies],
-        "projects": [export_project(state) for state in states],
+        "policies": [_export_policy(policy) for policy in policies if policy.project_id is None],
+        "projects": [export_project(state, policies) for state in states],
         "train_templates": [
             description
             for template, description in load_train_templates(user).items()
@@ -85,7 +85,8 @@ def _find_shared_objects(
     )
     if only_used:
         active = [version.policy_id for state in states for version in state.policies.values()]
-        policies = policies.filter(pk__in=active)
+        projects = [state.project for state in states]
+        policies = policies.filter(Q(pk__in=active) | Q(project__in=projects))
         rules = [
             rule
             for policy in policies
@@ -137,8 +138,8 @@ def _export_policy(policy: Policy) -> dict[str, Any]:
     return {"name": policy.name, "title": policy.title, "versions": versions}
 
 
-def export_project(state: ProjectState) -> dict[str, Any]:
-    """Return the project's entry in a configuration file."""
+def export_project(state: ProjectState, policies: Sequence[Policy] = ()) -> dict[str, Any]:
+    """Return the project's entry in a configuration file, with those of the policies that it owns."""
     bound = {
         row.artifact_name for target in state.targets.values() for row in target.get_all_bindings()
     } | {rule.artifact.name for rules in state.monitoring_rules.values() for rule in rules}
@@ -166,6 +167,11 @@ def export_project(state: ProjectState) -> dict[str, Any]:
             without_empty(redact(describe(registry, ("name", "kind", *MODEL_REGISTRY_SETTINGS))))
             for registry in state.model_registries.values()
         ],
+        "automatic_requests": [
+            without_empty({"artifact": name, "pause_seconds": subscription.pause_seconds})
+            for name, subscription in sorted(state.subscriptions.items())
+        ],
+        "policies": [_export_policy(row) for row in policies if row.project_id == state.project.pk],
     }
     return {
         **without_empty(settings),

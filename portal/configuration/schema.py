@@ -26,6 +26,7 @@ from portal.configuration.credentials import is_secret_name
 from portal.configuration.source import NO_BREAK_SPACE_HINT, Path, Source
 from releases.api.policies import NewPolicySerializer
 from releases.api.registries import NewOciRegistrySerializer
+from releases.models.model_subscription import MAX_PAUSE_SECONDS
 from releases.policy.document.problems import suggest_similar_name
 
 SCHEMA: Final = "gatehouse.config/v1"
@@ -110,10 +111,6 @@ def _names(**options: Any) -> Field:
 
 @cache
 def _get_root_section() -> Section:
-    version = Section(
-        {"version": StrictIntegerField(max_value=MAX_INT32), "document": serializers.DictField()},
-        ("version",),
-    )
     stage = Section(
         {
             "environments": serializers.ListField(child=StrictCharField(max_length=127)),
@@ -132,15 +129,21 @@ def _get_root_section() -> Section:
                 team, ("slug",), {"groups": Section(group, ("provider", "group"))}, is_partial=True
             ),
             "clusters": Section(dict(NamedClusterSerializer().fields), ("name",)),
-            "policies": Section(
-                dict(NewPolicySerializer().fields), ("name",), {"versions": version}
-            ),
+            "policies": _build_policy_section(),
             "projects": _build_project_section(),
             "train_templates": Section(
                 {"name": StrictCharField(max_length=MAX_NAME_LENGTH)}, lists={"stages": stage}
             ),
         },
     )
+
+
+def _build_policy_section() -> Section:
+    version = Section(
+        {"version": StrictIntegerField(max_value=MAX_INT32), "document": serializers.DictField()},
+        ("version",),
+    )
+    return Section(dict(NewPolicySerializer().fields), ("name",), {"versions": version})
 
 
 def _build_project_section() -> Section:
@@ -155,6 +158,12 @@ def _build_project_section() -> Section:
     secret: dict[str, Field] = {
         "name": StrictCharField(max_length=100),
         "hosts": serializers.ListField(child=StrictCharField(max_length=253), required=False),
+    }
+    automatic_request: dict[str, Field] = {
+        "artifact": StrictCharField(max_length=500),
+        "pause_seconds": StrictIntegerField(
+            min_value=1, max_value=MAX_PAUSE_SECONDS, required=False
+        ),
     }
     member = {
         **NewMembershipSerializer().fields,
@@ -178,6 +187,8 @@ def _build_project_section() -> Section:
             "model_registries": Section(
                 dict(NewRegistrySerializer().fields), ("name",), is_partial=True
             ),
+            "automatic_requests": Section(automatic_request, ("artifact",)),
+            "policies": _build_policy_section(),
             "environments": _build_environment_section(),
             "members": Section(member, ("user", "team", "role")),
         },

@@ -25,8 +25,8 @@ from deployments.models import ModelBinding, Target, WorkloadBinding
 from deployments.trains.models import TrainTemplate
 from integrations.git_providers.models import Repository
 from integrations.monitoring.models import MonitoringRule
-from models_registry.models import Registry
-from releases.models import PolicyActivation, PolicyVersion
+from models_registry.models import RegisteredModel, Registry
+from releases.models import ModelSubscription, PolicyActivation, PolicyVersion
 
 REGISTRY_SETTINGS: Final = ("url", "username", "secret")
 MODEL_REGISTRY_SETTINGS: Final = (
@@ -46,7 +46,8 @@ ENVIRONMENT_SETTINGS: Final = ("tier", "protected", "auto_promote", "report_only
 class ProjectState:
     """The objects of one project. ``targets``, ``policies`` and ``monitoring_rules`` are by environment ID.
 
-    ``secrets`` has the hosts of each stored secret by name.
+    ``secrets`` has the hosts of each stored secret by name. ``models`` has the imported models by
+    artifact name, and ``subscriptions`` those of their automatic requests that are turned on.
     """
 
     project: Project
@@ -60,6 +61,8 @@ class ProjectState:
     repositories: list[Repository] = field(default_factory=list)
     registries: list[OciRegistry] = field(default_factory=list)
     model_registries: dict[str, Registry] = field(default_factory=dict)
+    models: dict[str, RegisteredModel] = field(default_factory=dict)
+    subscriptions: dict[str, ModelSubscription] = field(default_factory=dict)
     memberships: list[Membership] = field(default_factory=list)
 
     def resolve_artifact_name(self, name: str) -> str:
@@ -88,8 +91,7 @@ def load_projects(projects: Iterable[Project]) -> dict[str, ProjectState]:
     for row in active.select_related("environment", "policy_version__policy"):
         states[row.environment.project_id].policies[row.environment_id] = row.policy_version
     _add_monitoring_rules(states)
-    for artifact in Artifact.objects.filter(project__in=states):
-        states[artifact.project_id].artifacts[artifact.name] = artifact
+    _add_artifacts(states)
     accounts = ServiceAccount.objects.filter(project__in=states, user__is_active=True)
     for account in accounts.select_related("user"):
         states[account.project_id].service_accounts[account.user.username] = account
@@ -100,6 +102,20 @@ def load_projects(projects: Iterable[Project]) -> dict[str, ProjectState]:
     for membership in load_memberships(states):
         states[membership.project_id].memberships.append(membership)
     return {state.project.slug: state for state in states.values()}
+
+
+def _add_artifacts(states: dict[int, ProjectState]) -> None:
+    artifacts = Artifact.objects.filter(project__in=states)
+    for artifact in artifacts.select_related("registered_model__subscription"):
+        state = states[artifact.project_id]
+        state.artifacts[artifact.name] = artifact
+        model = getattr(artifact, "registered_model", None)
+        if model is None:
+            continue
+        state.models[artifact.name] = model
+        subscription = getattr(model, "subscription", None)
+        if subscription and subscription.is_active:
+            state.subscriptions[artifact.name] = subscription
 
 
 def _add_connections(states: dict[int, ProjectState]) -> None:

@@ -4,7 +4,7 @@ import re
 from functools import partial
 from typing import Any
 
-from catalog.models import Environment, User
+from catalog.models import Environment, Project, User
 from portal.configuration.credentials import restore
 from portal.configuration.run import Change, Run
 from portal.configuration.schema import Entry
@@ -22,15 +22,28 @@ from releases.policy_names.checks import check_names
 from releases.policy_names.recent_builds import RecentBuilds
 
 
-def apply_policy(run: Run, entry: Entry) -> None:
-    """Create a policy and publish its new versions."""
+def apply_policy(run: Run, entry: Entry, project: Project | None = None) -> None:
+    """Create a policy and publish its new versions. With a project, it is that project's own."""
     name = entry["name"]
     policy = Policy.objects.visible_to(run.user).filter(name=name).first()
     if policy is None:
         change = Change("create", "policy", name, entry.path, after=entry.pick("title"))
-        policy = run.perform(change, partial(create_policy, **entry.values, by=run.user))
+        action = partial(create_policy, **entry.values, project=project, by=run.user)
+        policy = run.perform(change, action)
+    elif project and policy.project_id != project.pk:
+        run.source.reject(
+            (*entry.path, "name"),
+            f"The policy {name} already exists, and does not belong to {project.slug}. Use another "
+            "name, or list a shared policy under the top-level policies.",
+        )
+        return
     elif entry.values.get("title"):
         run.require_unchanged(entry, f"the policy {name}", {"title": policy.title})
+    _apply_versions(run, entry, policy)
+
+
+def _apply_versions(run: Run, entry: Entry, policy: Policy | None) -> None:
+    """Without a policy, the documents are only validated."""
     stored = {version.number: version for version in policy.versions.all()} if policy else {}
     for version in sorted(entry.get_children("versions"), key=lambda version: version["version"]):
         current = stored.get(version["version"])
@@ -54,22 +67,23 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
     if active and before == entry.values:
         _warn_unmatched_gates(run, state, active, entry)
         return
-    policy = run.find(
-        Policy.objects.visible_to(run.user), "name", entry["name"], (*entry.path, "name")
-    )
+    declared = _list_declared_policies(run)
+    policy = Policy.objects.visible_to(run.user).filter(name=entry["name"]).first()
     if policy is None:
+        message = f"No policy is named {entry['name']!r}. Add it under policies."
+        run.reject_reference((*entry.path, "name"), message, declared, "name", entry["name"])
         return
     version = policy.versions.filter(number=entry["version"]).first()
     if version is None:
-        declared = [
+        versions = [
             version
-            for other in run.root.children.get("policies", ())
+            for other in declared
             if other.values.get("name") == policy.name
             for version in other.children.get("versions", ())
         ]
         message = f"The policy {policy.name} has no version {entry['version']}."
         run.reject_reference(
-            (*entry.path, "version"), message, declared, "version", entry["version"]
+            (*entry.path, "version"), message, versions, "version", entry["version"]
         )
         return
     _warn_unmatched_gates(run, state, version, entry)
@@ -85,6 +99,14 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
     run.perform(change, partial(activate_policy, environment, version, by=run.user))
     for message in get_policy_warnings(environment, version):
         run.warn(entry.path, message)
+
+
+def _list_declared_policies(run: Run) -> list[Entry]:
+    """Return the file's shared policies, and those of its projects."""
+    declared = list(run.root.children.get("policies", ()))
+    for project in run.root.children.get("projects", ()):
+        declared += project.children.get("policies", ())
+    return declared
 
 
 def _warn_about_names(

@@ -14,6 +14,7 @@ from catalog.models import Project, ServiceAccount
 from portal.configuration.run import Change, Run, find_differences
 from portal.configuration.schema import Entry
 from portal.configuration.state import PROJECT_SETTINGS, ProjectState, describe, load_projects
+from portal.configuration.steps.automatic_requests import apply_automatic_requests
 from portal.configuration.steps.enforcement import lower_enforcement, raise_enforcement
 from portal.configuration.steps.environments import (
     apply_order,
@@ -25,7 +26,7 @@ from portal.configuration.steps.environments import (
 from portal.configuration.steps.members import apply_members, remove_unlisted_members
 from portal.configuration.steps.model_registries import apply_model_registries
 from portal.configuration.steps.monitoring_rules import apply_monitoring_rules
-from portal.configuration.steps.policies import apply_activation
+from portal.configuration.steps.policies import apply_activation, apply_policy
 from portal.configuration.steps.registries import apply_registries
 from portal.configuration.steps.repositories import apply_repositories
 from portal.configuration.steps.targets import apply_target
@@ -81,6 +82,8 @@ def _apply_contents(run: Run, state: ProjectState, entry: Entry, *, is_new: bool
     environments = ensure_environments(run, state, entry)
     apply_order(run, state, entry, environments)
     kept = apply_members(run, state, entry)
+    for policy in entry.get_children("policies"):
+        apply_policy(run, policy, state.project)
     for environment, child in environments.items():
         for policy in child.get_children("policy"):
             apply_activation(run, state, environment, policy)
@@ -91,6 +94,7 @@ def _apply_contents(run: Run, state: ProjectState, entry: Entry, *, is_new: bool
             apply_target(run, state, entry, environment, target)
         raise_enforcement(run, environment, child)
         apply_monitoring_rules(run, state, environment, child)
+    apply_automatic_requests(run, state, entry)
     stored = describe(state.project, PROJECT_SETTINGS)
     if changed := find_differences(stored, entry):
         change = Change("update", "project", entry["slug"], entry.path, stored, stored | changed)
