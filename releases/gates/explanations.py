@@ -65,7 +65,7 @@ def suggest_next_step(gate: Gate, item: GateItem) -> str:
     if not gate.evidence:
         return "Use a version that meets the requirement."
     kind = get_evidence_kind(gate.evidence)
-    return f"{kind.next_step} and upload a new {kind.report} for {item}."
+    return f"{kind.next_step} and run the pipeline again, or upload a new {kind.report} for {item}."
 
 
 def _explain_condition(

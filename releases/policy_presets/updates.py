@@ -11,6 +11,8 @@ from releases.policy_presets import get_policy_presets
 
 _FORMER_SCOPE: Final = {"kinds": ["image"]}
 """Until 0.4.0, the presets' test and vulnerability gates applied only to images."""
+_FORMER_TEST_ADVICE: Final = "Upload a JUnit report of the whole suite in which every test passed."
+"""The advice of the presets' test gates until 0.6.0."""
 
 
 def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -22,6 +24,8 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
     for name, preset in get_policy_presets().items():
         choices = _get_wizard_choices(document, preset["document"])
         current = _add_comparison_options(preset["document"] | choices, preset["document"])
+        if "gates" in choices:
+            _update_test_advice(current)
         former = [row | choices for row in list_former_documents(name)]
         if document != current and document in former:
             return current
@@ -37,18 +41,26 @@ def get_preset_update(document: Mapping[str, Any]) -> dict[str, Any] | None:
         else gate
         for gate in document["gates"]
     ]
-    return {**document, "gates": gates} if gates != document["gates"] else None
+    if gates == document["gates"]:
+        return None
+    updated = deepcopy({**document, "gates": gates})
+    _update_test_advice(updated)
+    return updated
 
 
 def _get_wizard_choices(document: Mapping[str, Any], preset: Mapping[str, Any]) -> dict[str, Any]:
     """Return what the setup wizard changes in a preset: the promotion order and the model metrics."""
     choices = {"requires": document["requires"]} if "requires" in document else {}
-    ours, theirs = (
-        [gate for gate in row["gates"] if "compare" not in gate] for row in (document, preset)
-    )
-    if ours == theirs != preset["gates"]:
+    ours, theirs = _list_fixed_gates(document), _list_fixed_gates(preset)
+    former = _list_fixed_gates(_get_document_of_0_6(preset))
+    if ours in (theirs, former) and theirs != preset["gates"]:
         choices["gates"] = document["gates"]
     return choices
+
+
+def _list_fixed_gates(document: Mapping[str, Any]) -> list[Any]:
+    """Return the gates that the setup wizard does not change."""
+    return [gate for gate in document["gates"] if "compare" not in gate]
 
 
 def _add_comparison_options(
@@ -60,6 +72,15 @@ def _add_comparison_options(
         for gate in (row for row in updated["gates"] if "compare" in row):
             gate["compare"].setdefault("not_comparable", "warn")
     return updated
+
+
+def _update_test_advice(document: dict[str, Any]) -> None:
+    """Replace the presets' former advice, which they all shared, with the current one."""
+    gates = get_policy_presets()["small-team"]["document"]["gates"]
+    [advice] = (gate["satisfied_by"] for gate in gates if gate.get("evidence") == "junit")
+    for gate in document["gates"]:
+        if gate.get("satisfied_by") == _FORMER_TEST_ADVICE:
+            gate["satisfied_by"] = advice
 
 
 def list_former_documents(name: str) -> list[dict[str, Any]]:
@@ -78,6 +99,8 @@ def _get_document_of_0_6(document: Mapping[str, Any]) -> dict[str, Any]:
         del former["emergency"]
     for gate in former["gates"]:
         gate.get("compare", {}).pop("not_comparable", None)
+        if gate.get("evidence") == "junit":
+            gate["satisfied_by"] = _FORMER_TEST_ADVICE
     rollback = former.get("rollback", {})
     rollback.pop("immediate", None)
     for rule in rollback.get("approvals", ()):

@@ -312,6 +312,18 @@ def test_rollback_skips_a_version_that_was_deleted(service, scenario, api):
     assert get_variables(api.spec()) == {"MODEL_URI": "models:/churn/1"}
 
 
+def test_rollback_to_a_deleted_version_advises_another_rollback(service, scenario):
+    service.bind()
+    for number in (1, 2):
+        service.deploy(service.model(number))
+    request = roll_back(scenario.staging, reason="Errors", by=factories.person("priya"))
+    ModelVersion.objects.filter(number=1).update(gone_at=timezone.now())
+
+    request = scenario.complete_dry_run(request.number)
+
+    assert request.blocking[0].endswith("Roll back to a version that exists in the registry.")
+
+
 def test_built_in_model_needs_a_new_image(service, scenario, api):
     scenario.on_cluster(api.url, built_into_image="churn")
     image = scenario.version()

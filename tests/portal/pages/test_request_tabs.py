@@ -100,7 +100,7 @@ def test_failed_tests_are_named_once_with_the_next_step(world, as_):
     request = world.request(world.release(version, tested=False))
     page = as_("tom").get(get_url(request)).text
     assert len(re.findall(r"1 of \d+ tests? failed: ", page)) == 1
-    assert "Fix the tests and upload a new JUnit report" in page
+    assert "Fix the tests and run the pipeline again, or upload a new JUnit report" in page
     assert "the rule is" not in page
     assert "Gate expression" in page
 

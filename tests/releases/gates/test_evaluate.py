@@ -46,7 +46,7 @@ def test_failing_gate_quotes_values_and_rule():
         "payments-api 1.4.2: coverage is 71.2, the rule is evidence.coverage >= 80.0."
     )
     assert outcome.satisfied_by == (
-        "Fix the cause and upload a new metrics report for payments-api 1.4.2."
+        "Fix the cause and run the pipeline again, or upload a new metrics report for payments-api 1.4.2."
     )
 
 

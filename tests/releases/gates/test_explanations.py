@@ -26,7 +26,9 @@ def explain(expression, gate_report):
 def test_failed_test_is_named_and_the_message_keeps_the_rule():
     outcome = explain(ALL_PASSED, junit("test_refund"))
     assert outcome.description == f"{API}: 1 of 6 tests failed: test_refund."
-    assert outcome.satisfied_by == f"Fix the tests and upload a new JUnit report for {API}."
+    assert outcome.satisfied_by == (
+        f"Fix the tests and run the pipeline again, or upload a new JUnit report for {API}."
+    )
     assert outcome.message == f"{API}: failed is 1, the rule is evidence.failed == 0."
 
 
