@@ -36,7 +36,8 @@ def _explain_freeze_or_lock(
             environment=environment,
             until=until or "it is unlocked",
             quote=entry.reason,
-        )
+            users_can_act=True,
+        ).with_users({entry.locked_by_id: entry.name})
     else:
         reason = Wait.FREEZE(
             "The freeze {name} blocks {environment} until {until}",

@@ -39,7 +39,7 @@ _BY_START: Final = attrgetter("starts")
 # Past windows are loaded too, because an environment stays closed after its last window ends.
 # OFFSET 0 makes PostgreSQL filter during the scan instead of the join, which is twice as fast.
 _RESTRICTIONS_SQL: Final = """
-SELECT standing.*, e.id FROM catalog_environment e, LATERAL (
+SELECT standing.*, e.id, 0 FROM catalog_environment e, LATERAL (
     SELECT p.kind, p.id, p.name, p.reason, p.starts_at, p.ends_at, p.recurrence, p.time_zone, p.under_way,
         CASE WHEN p.kind <> 'window' THEN '' ELSE p.project_ids::text || CASE
             WHEN cardinality(p.environment_names) > 0 THEN ' environment'
@@ -55,7 +55,7 @@ SELECT standing.*, e.id FROM catalog_environment e, LATERAL (
 WHERE e.id = ANY(%(environments)s)
 UNION ALL
 SELECT 'lock', l.id, coalesce(nullif(u.full_name, ''), u.username), l.reason, l.locked_at, l.until,
-    '', '', 'finish', '', l.environment_id
+    '', '', 'finish', '', l.environment_id, l.locked_by_id
 FROM releases_lock l JOIN catalog_user u ON u.id = l.locked_by_id
 WHERE l.environment_id = ANY(%(environments)s) AND l.unlocked_at IS NULL
     AND (l.until IS NULL OR l.until > %(at)s)
@@ -94,6 +94,7 @@ class CalendarEntry(NamedTuple):
     scope: str = ""
     """Equal for change windows that are alternatives: the same projects, and the same level within them."""
     environment: int = 0
+    locked_by_id: int = 0
 
     def at(self, timestamp: datetime) -> TimeSpan | None:
         """Return the occurrence that contains the timestamp."""

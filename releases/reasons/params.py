@@ -103,6 +103,8 @@ class ReasonParams(GateParams, _MessageValues, total=False):
     """Personal data goes only in ``users``, ``quote`` and ``detail``, which erasure handles."""
 
     users: Sequence[str]
+    users_can_act: bool
+    """Whether ``users`` can take the next step, besides the code's actor."""
     quote: str
     detail: str
     count: int

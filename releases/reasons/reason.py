@@ -130,7 +130,10 @@ class Reason:
         missing = self.params.get("required", 0) - self.params.get("given", 0)
         if missing and (names := self.params.get("users")):
             return join_first(names, conjunction="and" if len(names) <= missing else "or")
-        return self.actor or (CODES[self.code].actor if self.code in CODES else Actor.NONE)
+        role = self.actor or (CODES[self.code].actor if self.code in CODES else Actor.NONE)
+        if self.params.get("users_can_act") and self.user_ids:
+            return f"{join_first(self.params['users'])} or {role}"
+        return role
 
     @property
     def instruction(self) -> str:

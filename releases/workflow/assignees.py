@@ -30,6 +30,7 @@ PERMISSIONS: Final[Mapping[str, Permission]] = {
     Notice.ABSENT_APPROVERS: Permission.MANAGE_MEMBERS,
     Blocker.NO_POLICY: Permission.ACTIVATE_POLICY,
     Blocker.IMPORT_WITHOUT_APPROVER: Permission.ACTIVATE_POLICY,
+    Wait.LOCKED: Permission.DEPLOY,
     Actor.PROJECT_MANAGER: Permission.MANAGE_PROJECT,
     Actor.REQUESTER: Permission.CREATE_RELEASE,
     Actor.CALENDAR_MANAGER: Permission.MANAGE_CALENDAR,

@@ -79,7 +79,7 @@ def test_wait_names_who_can_end_it(team):
     team.approve(request, team.ben)
     expected = (
         "production is locked until it is unlocked: Moving {the} database. "
-        "Next step for a user who can deploy: Unlock the environment."
+        "Next step for Ann or a user who can deploy: Unlock the environment."
     )
     for text in read_surfaces(team, request, team.ann)[:3]:
         assert expected in text
@@ -139,7 +139,7 @@ def test_failed_gate_has_the_same_next_step_everywhere(team):
         "/api/v1/projects/orders/check/", body, content_type="application/json"
     )
     lines = " ".join(format_check_reasons(check.json()["reasons"]))
-    assert blocker.instruction.startswith("Next step for the requester: Upload")
+    assert blocker.instruction.startswith("Next step for the requester: Fix any failed test")
     assert all(
         blocker.instruction in text for text in (*read_surfaces(team, request, team.ann)[:3], lines)
     )
@@ -178,3 +178,13 @@ def test_erasure_removes_reasons_that_the_previous_version_left_on_an_ended_requ
     erase(team.ben)
     request.refresh_from_db()
     assert (request.reasons, request.has_been_rolled_back) == ([], False)
+
+
+def test_erasure_removes_the_name_of_a_locks_owner(team):
+    lock_environment(team.production, reason="Moving the database", by=team.ann)
+    request = team.request(team.build("cai"))
+    team.approve(request, team.ben)
+    assert "Ann" in str(team.refresh(request).reasons)
+    erase(team.ann)
+    request.refresh_from_db()
+    assert "Ann" not in str(request.reasons)
