@@ -34,7 +34,8 @@ def describe_pipeline_run(detail: ChangeRequestDetail) -> NextStep:
             f"gatehouse deploy {request.environment.name} --request {request.label} -- COMMAND"
         )
         hint = Notice.STATUS(
-            "Without a manual run, use this on the release's commit: {command}", command=command
+            "Without a generated pipeline, use this on the release's commit: {command}",
+            command=command,
         )
         return replace(step, tone="warn", reasons=[*step.reasons, hint])
     if dispatch.state != DispatchState.FAILED:

@@ -50,7 +50,10 @@ class Notice(ReasonCode):
         "pipeline_run_needed",
         "The request can be deployed, but no pipeline run is waiting for it.",
         Actor.CONTRIBUTOR,
-        "Start the pipeline's manual run, and enter this request's number and environment.",
+        (
+            "Run the pipeline with this request's number: pass it to release.sh, or enter it with the "
+            "environment in your CI system."
+        ),
     )
     ALIASES_PENDING = (
         "aliases_pending",
