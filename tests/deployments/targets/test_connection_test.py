@@ -47,6 +47,15 @@ def test_missing_namespace_is_reported(scenario, api):
     assert outcome.sentence.startswith("Namespace nowhere does not exist")
 
 
+def test_environment_page_leads_from_a_failed_test_to_a_new_one(scenario, api, client):
+    scenario.on_cluster(api.url, namespace="nowhere")
+    run_connection_test(scenario.staging)
+    client.force_login(scenario.oskar)
+    page = client.get(reverse("deployments:environment", args=["payments", "staging"])).text
+    settings_url = reverse("deployments:target-settings", args=["payments", "staging"])
+    assert f'href="{settings_url}">Test again' in page
+
+
 def test_missing_namespace_is_created_on_request(scenario, api):
     scenario.on_cluster(api.url, namespace="nowhere")
     request_connection_test(scenario.staging, prepare=True, by=scenario.oskar)
