@@ -146,10 +146,10 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
     )
     if change_request.kind == ChangeKind.ROLLBACK:
         values = _apply_plan(change_request, plan, values)
-    if "reason" not in fields:
-        change_request.reason = build_default_reason(context)
     if values is not None:
         change_request.helm_values = store_values(locked.pk, values)
+    if "reason" not in fields:
+        change_request.reason = build_default_reason(context)
     change_request.confirmation_ids = sorted(set(by.confirmation_ids))
     predecessors = supersede_open_promotion(change_request, by=by)
     policy = context.active_policies.policy

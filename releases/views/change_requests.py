@@ -20,12 +20,14 @@ from releases.actions.submit import submit
 from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import load_environment_calendars
 from releases.calendar.start_times import NEXT_CHANGE_WINDOW
+from releases.context.change import ChangeContext
 from releases.forms.changes import NewRequestForm, RequestFilter
 from releases.hooks import TARGET_TAKES_VALUES
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.simulation.missing_approvers import describe_missing_approvers
 from releases.states import ACTIVE_STATES
 from releases.views.change_table import build_change_table
+from releases.workflow.default_reason import build_default_reason
 
 MAX_RELEASES = 50
 """Releases listed in the form. Older releases are submitted from their own page."""
@@ -126,11 +128,19 @@ class NewChangeRequest(FormPage, ProjectPage):
             releases=self.releases,
             environments=self.environments,
             with_values=self._with_values,
-            initial=self._initial,
+            initial={**self._suggest_reason(), **self._initial},
         )
         if data is None:
             form.show_warnings(self._find_missing_approvers(self._initial))
         return form
+
+    def _suggest_reason(self) -> dict[str, str]:
+        """A link that requests a hotfix gets the reason that the CLI would give it."""
+        release, environment = self._find_selection(self._initial)
+        if self._initial.get("kind") != ChangeKind.EMERGENCY or not (release and environment):
+            return {}
+        draft = ChangeRequest(project=self.project, environment=environment, release=release)
+        return {"reason": build_default_reason(ChangeContext(draft))}
 
     def _find_missing_approvers(self, fields: Mapping[str, Any]) -> list[str]:
         """Return a warning if nobody could approve the request in these submitted or initial values."""

@@ -20,6 +20,8 @@ def build_default_reason(context: ChangeContext) -> str:
         return f"Roll back to {release.version}"
     changed = [step.to for step in context.steps if step.deployed_id != step.to.pk]
     changed.sort(key=lambda version: version.pk)
+    if not changed and context.changes_values:
+        return f"Change the Helm values of {release.version}"
     if not changed:
         return f"Redeploy {release.version}"
     entries = list_entries(release.notes, release.version)

@@ -6,6 +6,7 @@ import yaml
 from catalog.actions.add_identity import add_identity
 from deployments.live_state.rollback import roll_back
 from deployments.rendering import render_kustomization
+from releases.actions.submit import submit
 from releases.policy_presets import get_policy_presets
 from tests import factories
 from tests.deployments.delivery.scenario import get_risks, get_variables
@@ -120,6 +121,16 @@ def test_bound_value_wins_over_the_values_file(service, forge, repository, relea
     ]
     service.finish(request)
     assert read_reference(repository, BOUND) == expected
+
+
+@pytest.mark.usefixtures("repository")
+def test_change_of_only_the_values_is_not_titled_redeploy(service, forge):
+    scenario = service.scenario
+    use_repository(scenario, forge.url, **HELM)
+    service.deploy(scenario.version(), values={"replicas": 1})
+    release = scenario.project.releases.get()
+    request = submit(release, scenario.staging, values={"replicas": 2}, by=factories.admin())
+    assert request.reason == f"Change the Helm values of {release.version}"
 
 
 @pytest.mark.usefixtures("repository")

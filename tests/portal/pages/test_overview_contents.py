@@ -1,6 +1,8 @@
 """The Overview and the default reason say what a change is."""
 
 import pytest
+from django.test import Client
+from django.urls import reverse
 
 from common.ticket_keys import build_ticket_url
 from integrations.cli.src.git import get_pull_request_title
@@ -49,6 +51,16 @@ def test_overview_shows_notes_commits_tickets_and_reports(project):
     assert f'href="{new.repository}/compare/{old.commit}...{new.commit}"' in page
     for key in ("PAY-7", "OPS-25"):
         assert f'href="https://payments.example.com/browse/{key}"' in page
+
+
+def test_hotfix_link_fills_in_the_reason(project):
+    request = project.request(build(project, "Fix rounding"))
+    url = reverse("releases:new-change-request", args=[request.project.slug])
+    query = {"release": request.release_id, "environment": request.environment_id}
+    client = Client()
+    client.force_login(factories.admin())
+    form = client.get(url, {**query, "kind": "emergency"}).context["form"]
+    assert form["reason"].value() == "Fix rounding"
 
 
 def test_default_reason_lists_the_commits_that_are_new_to_the_environment(project):
