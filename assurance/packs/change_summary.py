@@ -72,9 +72,7 @@ class ChangeSummary:
                 for gap in self.unwatched[:MAX_ROWS]
             ],
             "header": _HEADER,
-            "rows": [
-                {"cells": _format_cells(row), "remarks": _format_remarks(row)} for row in rows
-            ],
+            "rows": [_describe_row(row) for row in rows],
         }
 
 
@@ -124,9 +122,24 @@ def _format_approvers(row: ReportRow) -> str:
     return f"{names}; endorsed by {_join_names(row.confirmed_by)}" if row.confirmed_by else names
 
 
+def _describe_row(row: ReportRow) -> dict[str, Any]:
+    return {
+        "cells": _format_cells(row),
+        "exceptions": _format_exceptions(row),
+        "notes": _format_notes(row),
+    }
+
+
 def _format_remarks(row: ReportRow) -> str:
-    exceptions = (f"{item.code.label}: {_shorten(item.message)}" for item in row.exceptions)
-    return " ".join([*exceptions, *(f"Note: {note}" for note in row.notes), *row.corrections])
+    return f"{_format_exceptions(row)} {_format_notes(row)}".strip()
+
+
+def _format_exceptions(row: ReportRow) -> str:
+    return " ".join(f"{item.code.label}: {_shorten(item.message)}" for item in row.exceptions)
+
+
+def _format_notes(row: ReportRow) -> str:
+    return " ".join([*(f"Note: {note}" for note in row.notes), *row.corrections])
 
 
 def _join_names(people: Iterable[Person]) -> str:

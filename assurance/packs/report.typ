@@ -89,7 +89,9 @@
     table.header(..data.changes.header.map(strong)),
     ..data.changes.rows.map(row => {
       row.cells.map(lines => table.cell(breakable: false, lines.join(linebreak())))
-      if row.remarks != "" { (table.cell(colspan: 7, stroke: (top: none), strong(row.remarks)),) }
+      if row.exceptions != "" or row.notes != "" {
+        (table.cell(colspan: 7, stroke: (top: none))[#strong(row.exceptions) #row.notes],)
+      }
     }).flatten(),
   )
 }

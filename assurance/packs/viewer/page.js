@@ -223,7 +223,7 @@ function showChanges(changes) {
   document.getElementById("changes-totals").textContent = `${changes.totals} ${changes.order}`;
   document.getElementById("unwatched").append(...changes.unwatched.map((gap) => element("li", gap)));
   table("changes", [...changes.header, "Exceptions"],
-    changes.rows.map((row) => [...row.cells.map((lines) => lines.join("\n")), row.remarks]));
+    changes.rows.map((row) => [...row.cells.map((lines) => lines.join("\n")), `${row.exceptions} ${row.notes}`.trim()]));
 }
 
 function show() {

@@ -2,6 +2,7 @@
 
 import pytest
 
+from assurance.packs.change_summary import ChangeSummary
 from catalog.actions.add_identity import add_identity
 from deployments.actions.start_report_only import start_report_only
 from releases.models import Approval
@@ -139,6 +140,11 @@ def test_cross_review_is_independent():
     [row] = read_rows()
     assert summarize(row) == ("passed", "yes", [])
     assert row.notes[0].startswith("Cross review")
+    summary = ChangeSummary()
+    list(summary.collect([row]))
+    [printed] = summary.document["rows"]
+    assert printed["exceptions"] == ""  # only these are bold
+    assert printed["notes"].startswith("Note: Cross review")
 
 
 def test_unknown_authors_of_an_import_affect_no_control():
