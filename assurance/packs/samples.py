@@ -25,7 +25,7 @@ from audit.parts import get_facts_section
 from audit.privacy.disclosures import DISCLOSURES_SQL, decrypt_disclosure_rows
 from audit.reading.descriptions import describe_entry_body
 from releases.errors import EvidenceLost
-from releases.evidence.storage import open_evidence_file
+from releases.evidence.storage import has_evidence_file, open_evidence_file
 
 _WITHHELD: Final = frozenset({"address"})
 """Private fields that packs omit. Auditing a change does not require IP addresses."""
@@ -128,8 +128,7 @@ def add_sample(
         build_csv(TIMELINE_COLUMNS, [_build_timeline_row(sealed, names) for sealed in entries]),
     )
     archive.add(f"{base}/disclosures.json", orjson.dumps(disclosed, option=orjson.OPT_SORT_KEYS))
-    missing = _add_attachments(archive, base, entries)
-    omitted = {digest: find_omission_reason(snapshot, digest) for digest in missing}
+    omitted = _add_attachments(archive, snapshot, base, entries)
     if omitted:
         archive.add(f"{base}/omitted_attachments.json", orjson.dumps(omitted))
     sample = SampledChange(change, entries, disclosed, omitted, report_row, model_facts)
@@ -170,22 +169,26 @@ def _build_timeline_row(
 
 
 def _add_attachments(
-    archive: PackZipArchive, base: str, entries: Sequence[SealedEntry]
-) -> list[str]:
-    """Add the evidence files that the entries refer to, and return the missing digests."""
+    archive: PackZipArchive, snapshot: DatabaseSnapshot, base: str, entries: Sequence[SealedEntry]
+) -> dict[str, OmissionReason]:
+    """Add the evidence files that the entries refer to. Return why each of the others is omitted."""
     digests = {
         str(get_facts_section(sealed.body, "data").get("sha256"))
         for sealed in entries
         if sealed.body["type"] == "releases.evidence_added"
     }
-    missing = []
+    omitted = {}
     for digest in sorted(filter(_SHA256.fullmatch, digests)):
+        if not has_evidence_file(digest):
+            omitted[digest] = find_omission_reason(snapshot, digest)
+            if omitted[digest] != OmissionReason.MISSING:  # opening it would log it as lost
+                continue
         try:
             with open_evidence_file(digest) as stream:
                 archive.copy(f"{base}/attachments/{digest}", stream)
         except EvidenceLost:
-            missing.append(digest)
-    return missing
+            omitted[digest] = find_omission_reason(snapshot, digest)
+    return omitted
 
 
 def render_sample_summary(sample: SampledChange, diffs: Mapping[str, str]) -> str:

@@ -96,6 +96,11 @@ def open_evidence_file(sha256: str) -> IO[bytes]:
     return storages["evidence"].open(get_storage_path(sha256), "rb")
 
 
+def has_evidence_file(sha256: str) -> bool:
+    """Return whether a file is stored under this hash, without verifying it."""
+    return storages["evidence"].exists(get_storage_path(sha256))
+
+
 def _is_intact(sha256: str) -> bool:
     """Return whether the stored file exists and matches its hash."""
     try:

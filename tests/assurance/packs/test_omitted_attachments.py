@@ -80,6 +80,17 @@ def test_report_that_may_contain_secrets_is_not_called_missing(world):
         assert find_omission_reason(snapshot, evidence.sha256) == "not_stored"
 
 
+def test_only_a_lost_report_is_logged_as_lost(world, pack_builder, caplog):
+    version = world.version()
+    add_evidence(version, kind="manifest_diff", stream=io.BytesIO(b"[]"), by=world.priya)
+    world.reject(world.request(world.release(version)))
+
+    pack = pack_builder.pack(world.audrey, project="payments")
+
+    assert pack.omitted_attachments == {"not_stored": 1}
+    assert "evidence_lost" not in caplog.text
+
+
 def test_pack_from_an_earlier_release_verifies_and_names_the_gap(sample_pack, folder):
     next(folder.glob("samples/*/attachments/*")).unlink()
 
