@@ -44,7 +44,7 @@ from fnmatch import fnmatchcase
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -148,6 +148,78 @@ class WaitBudget:
         return result.result()
 
 
+# ── output.py ─────────────────────────────────────────────────────────────────────────────────────
+# Text and JSON output.
+
+
+def sanitize_log_line(text: object) -> str:
+    """Return the text as one line that no CI system interprets as a command.
+
+    GitHub and Azure execute log lines such as ``::add-path::…`` and ``##vso[…]``, and reasons and
+    comments are user input.
+    """
+    line = " ".join("".join(char if char.isprintable() else " " for char in str(text)).split())
+    line = re.sub(r"##(?=\[|vso\[)", "# #", line)
+    return f": {line[1:]}" if line.startswith("::") else line
+
+
+def escape_unencodable_output() -> None:
+    """Write characters that the output's encoding lacks as escapes, instead of failing."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors="backslashreplace")
+
+
+def write_line(line: str, stream: TextIO) -> None:
+    """Print a line. If the reader has gone, as in ``status | head``, the command continues silently."""
+    try:
+        print(line, file=stream, flush=True)
+    except BrokenPipeError:
+        discard_output(stream)
+
+
+def discard_output(stream: TextIO) -> None:
+    """Send the rest of the stream's output to the null device, including what is flushed at exit."""
+    with open(os.devnull, "wb") as null:
+        os.dup2(null.fileno(), stream.fileno())
+
+
+class Console:
+    """Writes progress messages, and in JSON mode one result object to standard output."""
+
+    def __init__(self, *, as_json: bool, quiet: bool) -> None:
+        self.as_json = as_json
+        self.quiet = quiet
+        self.progress = sys.stderr if as_json else sys.stdout
+        self.result: dict[str, Any] = {}
+
+    def info(self, text: object, *, indent: int = 0) -> None:
+        """Print a progress message."""
+        if not self.quiet:
+            write_line(" " * indent + sanitize_log_line(text), self.progress)
+
+    def item(self, text: object) -> None:
+        """Print a list item."""
+        if not self.quiet:
+            write_line(f"  - {sanitize_log_line(text)}", self.progress)
+
+    def warn(self, text: object) -> None:
+        """Print a warning to standard error, even in quiet mode."""
+        write_line(f"gatehouse: {sanitize_log_line(text)}", sys.stderr)
+
+    def diagnostic(self, text: object) -> None:
+        """Print a message that starts with a file and line to standard error, even in quiet mode."""
+        write_line(sanitize_log_line(text), sys.stderr)
+
+    def finish(self, status: int) -> int:
+        """Print the JSON result if requested, and return the exit code."""
+        if self.as_json:
+            is_utf8 = (sys.stdout.encoding or "").lower() in {"utf-8", "utf8"}
+            result = {**self.result, "exit_status": status}
+            write_line(json.dumps(result, ensure_ascii=not is_utf8), sys.stdout)
+        return status
+
+
 # ── files.py ──────────────────────────────────────────────────────────────────────────────────────
 # Reading local files and expanding file patterns.
 
@@ -191,7 +263,11 @@ def expand_file_patterns(
 def write_output(path: str, content: bytes) -> None:
     """Write a file, or standard output if the path is empty or ``-``."""
     if path in ("", "-"):
-        sys.stdout.buffer.write(content)
+        try:
+            sys.stdout.buffer.write(content)
+            sys.stdout.buffer.flush()
+        except BrokenPipeError:
+            discard_output(sys.stdout)
         return
     try:
         with open(path, "wb") as file:
@@ -462,72 +538,6 @@ def run_token_command(*command: str) -> str:
     return str(process.stdout).strip()
 
 
-# ── output.py ─────────────────────────────────────────────────────────────────────────────────────
-# Text and JSON output.
-
-
-def sanitize_log_line(text: object) -> str:
-    """Return the text as one line that no CI system interprets as a command.
-
-    GitHub and Azure execute log lines such as ``::add-path::…`` and ``##vso[…]``, and reasons and
-    comments are user input.
-    """
-    line = " ".join("".join(char if char.isprintable() else " " for char in str(text)).split())
-    line = re.sub(r"##(?=\[|vso\[)", "# #", line)
-    return f": {line[1:]}" if line.startswith("::") else line
-
-
-def escape_unencodable_output() -> None:
-    """Write characters that the output's encoding lacks as escapes, instead of failing."""
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(errors="backslashreplace")
-
-
-class Console:
-    """Writes progress messages, and in JSON mode one result object to standard output."""
-
-    def __init__(self, *, as_json: bool, quiet: bool) -> None:
-        self.as_json = as_json
-        self.quiet = quiet
-        self.progress = sys.stderr if as_json else sys.stdout
-        self.result: dict[str, Any] = {}
-
-    def info(self, text: object, *, indent: int = 0) -> None:
-        """Print a progress message."""
-        if not self.quiet:
-            print(
-                " " * indent + sanitize_log_line(text),
-                file=self.progress,
-                flush=True,
-            )
-
-    def item(self, text: object) -> None:
-        """Print a list item."""
-        if not self.quiet:
-            print(
-                f"  - {sanitize_log_line(text)}",
-                file=self.progress,
-                flush=True,
-            )
-
-    def warn(self, text: object) -> None:
-        """Print a warning to standard error, even in quiet mode."""
-        print(f"gatehouse: {sanitize_log_line(text)}", file=sys.stderr, flush=True)
-
-    def diagnostic(self, text: object) -> None:
-        """Print a message that starts with a file and line to standard error, even in quiet mode."""
-        print(sanitize_log_line(text), file=sys.stderr, flush=True)
-
-    def finish(self, status: int) -> int:
-        """Print the JSON result if requested, and return the exit code."""
-        if self.as_json:
-            is_utf8 = (sys.stdout.encoding or "").lower() in {"utf-8", "utf8"}
-            result = {**self.result, "exit_status": status}
-            print(json.dumps(result, ensure_ascii=not is_utf8), flush=True)
-        return status
-
-
 # ── token_cache.py ────────────────────────────────────────────────────────────────────────────────
 # A private on-disk cache that shares an API token between the commands of one job.
 
@@ -593,6 +603,7 @@ def write_cache(path: str, text: str, *, first: bool = False) -> str:
 # The Gatehouse API client: authentication, retries and error responses.
 
 MAX_ATTEMPTS = 6
+OPTIONS_BY_FIELD = {"fixed_at": "--at", "not_before": "--not-before"}
 MAX_BACKOFF_SECONDS = 30.0
 RENEW_BEFORE_SECONDS = 180
 """Renew an exchanged API token this many seconds before it expires."""
@@ -867,8 +878,19 @@ def build_api_error(response: HttpResponse, url: str) -> CommandError:
     if not isinstance(problem, dict):
         problem = {}
     message = problem.get("detail") or f"{url} returned HTTP {response.status}."
+    message = describe_invalid_options(problem) or message
     exit_codes = {401: EXIT_FORBIDDEN, 403: EXIT_FORBIDDEN, 404: EXIT_FORBIDDEN, 409: EXIT_FAILURE}
     return CommandError(exit_codes.get(response.status, EXIT_USAGE), message, problem)
+
+
+def describe_invalid_options(problem: Mapping[str, Any]) -> str:
+    """Describe the invalid fields by their options, if one of those has another name than its field."""
+    errors = problem.get("errors")
+    if not isinstance(errors, dict) or not errors.keys() & OPTIONS_BY_FIELD.keys():
+        return ""
+    return " ".join(
+        f"{OPTIONS_BY_FIELD.get(field, field)}: {messages[0]}" for field, messages in errors.items()
+    )
 
 
 class Authenticator:
@@ -3488,6 +3510,11 @@ def get_release(client: ApiClient, version: str) -> dict[str, Any]:
     return dict(releases[0])
 
 
+def identify_release(client: ApiClient, version: str) -> int | str:
+    """Return how to name the release in a request. A build number can also be another release's ID."""
+    return int(get_release(client, version)["id"]) if version.isdigit() else version
+
+
 def create_release(
     client: ApiClient, version: str, items: Sequence[Mapping[str, Any]], notes: str
 ) -> dict[str, Any]:
@@ -4688,10 +4715,7 @@ ROLLBACK_WARNINGS = ("skipped_versions", "partial_rollback", "uncertain_state")
 def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
     """Submit a change request to deploy a release to an environment."""
     args.release_version = resolve_version(args)
-    release = args.release_version
-    if release.isdigit():  # a build number can also be the ID of another release
-        release = get_release(client, release)["id"]
-    return request_release(client, release, args)
+    return request_release(client, identify_release(client, args.release_version), args)
 
 
 def request_release(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
@@ -4773,6 +4797,8 @@ def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Na
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
+    if not args.everywhere:
+        warn_about_other_environments(client, args.environment, items)
     if created.get("immediate") and created["state"] != "blocked":
         client.console.item("Your team is notified, and another person reviews it afterward.")
     for risk in created["risks"]:
@@ -4784,6 +4810,30 @@ def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Na
         elif risk["code"] in ROLLBACK_WARNINGS and risk["severity"] == "warning":
             client.console.item(risk["message"])
     print_warnings(client, created)
+
+
+def warn_about_other_environments(
+    client: ApiClient, name: str, restored: list[dict[str, Any]]
+) -> None:
+    """Name the other production environments that have content which this rollback replaces."""
+    path = f"{client.project_path}environments/"
+    rows = client.paginate(path)
+    production = [
+        row["name"] for row in rows if row["tier"] == "production" and not row["retired_at"]
+    ]
+    if name not in production or len(production) == 1:
+        return
+    deployed = {other: client.get(f"{path}{other}/")["should_run"] for other in production}
+    digests = {item["artifact"]: item["digest"] for item in restored}
+    replaced = set()
+    for item in deployed.pop(name):
+        if digests.get(item["artifact"], item["digest"]) != item["digest"]:
+            replaced.add(item["digest"])
+    for other, items in deployed.items():
+        if any(item["digest"] in replaced for item in items):
+            client.console.warn(
+                f"{other} has the same content. To roll it back too, repeat this with --everywhere."
+            )
 
 
 def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
@@ -5066,8 +5116,11 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
 def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
     """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
     models = [import_model(client, name, number, args)["id"] for name, number in args.model]
-    content = {"artifact_versions": models} if models else {"release": resolve_version(args)}
-    body = {**content, "environment": args.environment}
+    body: dict[str, Any] = {"environment": args.environment}
+    if models:
+        body["artifact_versions"] = models
+    else:
+        body["release"] = identify_release(client, resolve_version(args))
     try:
         result = client.post(f"{client.project_path}check/", body)
     except CommandError as error:
@@ -5947,6 +6000,8 @@ class DeploymentJob:
             "GATEHOUSE_RELEASE": self.claim["release"],
             **build_artifact_variables(self.claim["items"]),
         }
+        if self.claim["kind"] == "rollback" and "GATEHOUSE_VERSION" in variables:
+            variables["GATEHOUSE_VERSION"] = self.claim["release"]  # not that of the job's start
         console.info(f"Deploying {self.claim['release']} to {environment}.")
         for item in self.claim["items"]:  # the log is readable while Gatehouse is down
             address = strip_uri_credentials(item["uri"])

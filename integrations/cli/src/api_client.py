@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 
 MAX_ATTEMPTS = 6
+OPTIONS_BY_FIELD = {"fixed_at": "--at", "not_before": "--not-before"}
 MAX_BACKOFF_SECONDS = 30.0
 RENEW_BEFORE_SECONDS = 180
 """Renew an exchanged API token this many seconds before it expires."""
@@ -302,8 +303,19 @@ def build_api_error(response: HttpResponse, url: str) -> CommandError:
     if not isinstance(problem, dict):
         problem = {}
     message = problem.get("detail") or f"{url} returned HTTP {response.status}."
+    message = describe_invalid_options(problem) or message
     exit_codes = {401: EXIT_FORBIDDEN, 403: EXIT_FORBIDDEN, 404: EXIT_FORBIDDEN, 409: EXIT_FAILURE}
     return CommandError(exit_codes.get(response.status, EXIT_USAGE), message, problem)
+
+
+def describe_invalid_options(problem: Mapping[str, Any]) -> str:
+    """Describe the invalid fields by their options, if one of those has another name than its field."""
+    errors = problem.get("errors")
+    if not isinstance(errors, dict) or not errors.keys() & OPTIONS_BY_FIELD.keys():
+        return ""
+    return " ".join(
+        f"{OPTIONS_BY_FIELD.get(field, field)}: {messages[0]}" for field, messages in errors.items()
+    )
 
 
 class Authenticator:

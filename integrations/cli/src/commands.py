@@ -33,6 +33,7 @@ from integrations.cli.src.releases import (
     complete_release_items,
     create_release,
     get_release,
+    identify_release,
     is_single_model,
     list_current_artifacts,
     select_artifacts,
@@ -174,8 +175,11 @@ def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
 def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
     """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
     models = [import_model(client, name, number, args)["id"] for name, number in args.model]
-    content = {"artifact_versions": models} if models else {"release": resolve_version(args)}
-    body = {**content, "environment": args.environment}
+    body: dict[str, Any] = {"environment": args.environment}
+    if models:
+        body["artifact_versions"] = models
+    else:
+        body["release"] = identify_release(client, resolve_version(args))
     try:
         result = client.post(f"{client.project_path}check/", body)
     except CommandError as error:

@@ -119,6 +119,8 @@ class DeploymentJob:
             "GATEHOUSE_RELEASE": self.claim["release"],
             **build_artifact_variables(self.claim["items"]),
         }
+        if self.claim["kind"] == "rollback" and "GATEHOUSE_VERSION" in variables:
+            variables["GATEHOUSE_VERSION"] = self.claim["release"]  # not that of the job's start
         console.info(f"Deploying {self.claim['release']} to {environment}.")
         for item in self.claim["items"]:  # the log is readable while Gatehouse is down
             address = strip_uri_credentials(item["uri"])

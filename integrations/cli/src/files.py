@@ -7,6 +7,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from integrations.cli.src.errors import EXIT_USAGE, CommandError
+from integrations.cli.src.output import discard_output
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -51,7 +52,11 @@ def expand_file_patterns(
 def write_output(path: str, content: bytes) -> None:
     """Write a file, or standard output if the path is empty or ``-``."""
     if path in ("", "-"):
-        sys.stdout.buffer.write(content)
+        try:
+            sys.stdout.buffer.write(content)
+            sys.stdout.buffer.flush()
+        except BrokenPipeError:
+            discard_output(sys.stdout)
         return
     try:
         with open(path, "wb") as file:

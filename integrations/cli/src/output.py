@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import io
 import json
+import os
 import re
 import sys
-from typing import Any
+from typing import Any, TextIO
 
 
 def sanitize_log_line(text: object) -> str:
@@ -27,6 +28,20 @@ def escape_unencodable_output() -> None:
             stream.reconfigure(errors="backslashreplace")
 
 
+def write_line(line: str, stream: TextIO) -> None:
+    """Print a line. If the reader has gone, as in ``status | head``, the command continues silently."""
+    try:
+        print(line, file=stream, flush=True)
+    except BrokenPipeError:
+        discard_output(stream)
+
+
+def discard_output(stream: TextIO) -> None:
+    """Send the rest of the stream's output to the null device, including what is flushed at exit."""
+    with open(os.devnull, "wb") as null:
+        os.dup2(null.fileno(), stream.fileno())
+
+
 class Console:
     """Writes progress messages, and in JSON mode one result object to standard output."""
 
@@ -39,33 +54,25 @@ class Console:
     def info(self, text: object, *, indent: int = 0) -> None:
         """Print a progress message."""
         if not self.quiet:
-            print(
-                " " * indent + sanitize_log_line(text),
-                file=self.progress,
-                flush=True,
-            )
+            write_line(" " * indent + sanitize_log_line(text), self.progress)
 
     def item(self, text: object) -> None:
         """Print a list item."""
         if not self.quiet:
-            print(
-                f"  - {sanitize_log_line(text)}",
-                file=self.progress,
-                flush=True,
-            )
+            write_line(f"  - {sanitize_log_line(text)}", self.progress)
 
     def warn(self, text: object) -> None:
         """Print a warning to standard error, even in quiet mode."""
-        print(f"gatehouse: {sanitize_log_line(text)}", file=sys.stderr, flush=True)
+        write_line(f"gatehouse: {sanitize_log_line(text)}", sys.stderr)
 
     def diagnostic(self, text: object) -> None:
         """Print a message that starts with a file and line to standard error, even in quiet mode."""
-        print(sanitize_log_line(text), file=sys.stderr, flush=True)
+        write_line(sanitize_log_line(text), sys.stderr)
 
     def finish(self, status: int) -> int:
         """Print the JSON result if requested, and return the exit code."""
         if self.as_json:
             is_utf8 = (sys.stdout.encoding or "").lower() in {"utf-8", "utf8"}
             result = {**self.result, "exit_status": status}
-            print(json.dumps(result, ensure_ascii=not is_utf8), flush=True)
+            write_line(json.dumps(result, ensure_ascii=not is_utf8), sys.stdout)
         return status

@@ -288,6 +288,11 @@ def get_release(client: ApiClient, version: str) -> dict[str, Any]:
     return dict(releases[0])
 
 
+def identify_release(client: ApiClient, version: str) -> int | str:
+    """Return how to name the release in a request. A build number can also be another release's ID."""
+    return int(get_release(client, version)["id"]) if version.isdigit() else version
+
+
 def create_release(
     client: ApiClient, version: str, items: Sequence[Mapping[str, Any]], notes: str
 ) -> dict[str, Any]:

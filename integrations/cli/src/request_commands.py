@@ -27,9 +27,7 @@ from integrations.cli.src.errors import (
     CommandError,
 )
 from integrations.cli.src.manual_fixes import warn_about_manual_fixes
-from integrations.cli.src.releases import (
-    get_release,
-)
+from integrations.cli.src.releases import identify_release
 from integrations.cli.src.reruns import skip_if_outdated
 from integrations.cli.src.verdicts import (
     report_current_verdict,
@@ -42,10 +40,7 @@ ROLLBACK_WARNINGS = ("skipped_versions", "partial_rollback", "uncertain_state")
 def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
     """Submit a change request to deploy a release to an environment."""
     args.release_version = resolve_version(args)
-    release = args.release_version
-    if release.isdigit():  # a build number can also be the ID of another release
-        release = get_release(client, release)["id"]
-    return request_release(client, release, args)
+    return request_release(client, identify_release(client, args.release_version), args)
 
 
 def request_release(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
@@ -127,6 +122,8 @@ def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Na
     items = client.get(f"releases/{created['release']['id']}/")["items"]
     versions = ", ".join(f"{item['artifact']} {item['version']}" for item in items)
     client.console.info(f"Rollback to {versions}.")
+    if not args.everywhere:
+        warn_about_other_environments(client, args.environment, items)
     if created.get("immediate") and created["state"] != "blocked":
         client.console.item("Your team is notified, and another person reviews it afterward.")
     for risk in created["risks"]:
@@ -138,6 +135,30 @@ def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Na
         elif risk["code"] in ROLLBACK_WARNINGS and risk["severity"] == "warning":
             client.console.item(risk["message"])
     print_warnings(client, created)
+
+
+def warn_about_other_environments(
+    client: ApiClient, name: str, restored: list[dict[str, Any]]
+) -> None:
+    """Name the other production environments that have content which this rollback replaces."""
+    path = f"{client.project_path}environments/"
+    rows = client.paginate(path)
+    production = [
+        row["name"] for row in rows if row["tier"] == "production" and not row["retired_at"]
+    ]
+    if name not in production or len(production) == 1:
+        return
+    deployed = {other: client.get(f"{path}{other}/")["should_run"] for other in production}
+    digests = {item["artifact"]: item["digest"] for item in restored}
+    replaced = set()
+    for item in deployed.pop(name):
+        if digests.get(item["artifact"], item["digest"]) != item["digest"]:
+            replaced.add(item["digest"])
+    for other, items in deployed.items():
+        if any(item["digest"] in replaced for item in items):
+            client.console.warn(
+                f"{other} has the same content. To roll it back too, repeat this with --everywhere."
+            )
 
 
 def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:

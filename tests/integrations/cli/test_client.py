@@ -1,6 +1,7 @@
 """The CLI as pipelines run it: a separate process, with real Git and a real server."""
 
 import json
+import os
 import subprocess
 import sys
 from datetime import timedelta
@@ -60,7 +61,7 @@ def run(world, server, checkout):
         world.service_account.user, ["read", "artifacts", "releases", "changes"]
     )
 
-    def run_cli(*args, at=checkout, **environment):
+    def run_cli(*args, at=checkout, stdout=subprocess.PIPE, **environment):
         defaults = {
             "PATH": "/usr/local/bin:/usr/bin:/bin",
             "HOME": str(checkout),
@@ -71,7 +72,7 @@ def run(world, server, checkout):
         }
         return subprocess.run(
             [sys.executable, "-I", CLIENT, *args], cwd=at, env={**defaults, **environment},
-            capture_output=True, text=True, check=False, timeout=100,
+            stdout=stdout, stderr=subprocess.PIPE, text=True, check=False, timeout=100,
         )  # fmt: skip
 
     return run_cli
@@ -347,6 +348,30 @@ def test_check_names_a_gate_that_checked_nothing(run, world):
     world.policy("models", gates=[gate | {"applies_to": {"kinds": ["model"]}}])
     ship(run)
     assert "auc: Not applicable." in run("check", "staging").stdout
+
+
+def test_check_reads_a_number_as_the_version(run, world):
+    number = str(world.release(tested=False)["id"])
+    result = run("check", "staging", "--version", number)
+    assert result.returncode == 2
+    assert f"Release {number} does not exist" in result.stderr
+    ship(run, GATEHOUSE_VERSION=number)
+    assert "Dry run passed." in run("check", "staging", "--version", number).stdout
+
+
+def test_invalid_time_is_reported_under_its_option(run):
+    result = run("record-fix", "staging", "--reason", "Edited.", "--at", "yesterday")
+    assert result.stderr.startswith("gatehouse: --at: ")
+    assert "gatehouse: --not-before: " in ship(run, "--not-before", "soon").stderr
+
+
+@pytest.mark.parametrize("command", [("status", "staging"), ("config", "export")])
+def test_closed_output_is_no_error(run, command):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "wb") as pipe:
+        result = run(*command, stdout=pipe)
+    assert (result.returncode, result.stderr) == (0, "")
 
 
 def test_expiring_token_and_secret_are_announced_once(world, run):

@@ -116,7 +116,7 @@ def other_server():
         ),
         (["status", "staging"], "/list", 3, "Unexpected error"),
         (["status", "staging"], "/broken", 3, "attempts. Last error"),
-        (["check", "staging", "--version", "1"], "/old", 3, "does not support the check command"),
+        (["check", "staging", "--version", "v1"], "/old", 3, "does not support the check command"),
         (["status", "staging"], "/hidden", 4, "No such thing.\n"),
     ],
 )

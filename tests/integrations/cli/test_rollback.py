@@ -2,6 +2,7 @@
 
 import pytest
 
+from catalog.actions.create_environment import create_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
 from tests import factories
@@ -18,6 +19,7 @@ set -e
 cp dist/orders.tar.gz ../server/
 grep -qv invalid settings.ini
 cp settings.ini ../server/
+echo "$GATEHOUSE_VERSION" > ../version
 """
 
 
@@ -105,6 +107,30 @@ def test_rollback_says_how_to_undo_only_a_manual_fix(pipeline):
 
     pipeline.roll_back("--to", last.label)
     assert pipeline.read_server() == ["second", "workers=2"]
+
+
+def test_rollback_job_gets_the_restored_version(pipeline):
+    pipeline.ship("1.1", source="second", settings="workers=2")
+    pipeline.roll_back()
+    assert (pipeline.server.parent / "version").read_text() == "1.0\n"
+
+
+def test_rollback_names_other_regions_with_the_same_content(pipeline, world):
+    pipeline.ship("1.1", source="second", settings="workers=2")
+    for name in ("us", "asia"):
+        region = create_environment(
+            world.project, name=name, tier="production", by=factories.admin()
+        )
+        set_target(region, TargetSpec(executor="pipeline"), by=factories.admin())
+        world.policy(name, environment=name)
+    pipeline.project.cli("1.1", "request", "us")
+    approve_newest()
+    pipeline.project.cli("1.1", "deploy", "us", "--timeout", "0", "--", "true")
+
+    result = pipeline.project.run("rollback", "production", "--reason", "Errors.")
+
+    assert "us has the same content. To roll it back too" in result.stderr
+    assert "asia" not in result.stderr
 
 
 def test_rollback_to_a_chosen_version_and_back(pipeline):
