@@ -3,9 +3,10 @@
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Any, ClassVar, Final
 
+from catalog.errors import DomainError
 from catalog.models import (
     EnvironmentUserObjectPermission,
     ProjectUserObjectPermission,
@@ -13,11 +14,15 @@ from catalog.models import (
     UserKind,
 )
 from catalog.permissions import Permission
+from deployments.live_state.crossed_migrations import find_crossed_migrations
+from deployments.live_state.rollback import plan_named_rollback
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 from models_registry.models.finding import VULNERABILITY_KIND
 from releases.changes.list_rows import get_change_request_url
 from releases.evaluation.gate_summary import summarize_gates
+from releases.history import DeploymentHistory
+from releases.history.restorations import find_restored_request
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect, Reason
 from releases.reasons.explanation import describe_reasons, get_reason_urls
@@ -95,9 +100,9 @@ class NotificationType(ABC):
         """Return the message's ID. A subscription gets one message for each ID."""
         return f"{context.event.uid}.{self.variant_of or self.name}"
 
-    def get_reminder_delay(self) -> timedelta | None:
-        """Return the delay before a single reminder, or None for no reminder."""
-        return None
+    def get_reminder_times(self, context: EventContext, first_at: datetime) -> list[datetime]:
+        """Return when to repeat the message that is due at ``first_at``, if it is still relevant."""
+        return []
 
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
         """Return whether the message is still relevant at send time, for one user or in general."""
@@ -226,7 +231,9 @@ def _list_unexpected_risks(request: ChangeRequest) -> list[Reason]:
     is_rollback = request.kind == ChangeKind.ROLLBACK
     expected = EXPECTED_IN_ROLLBACK if is_rollback else ()
     risks = [risk for risk in get_reasons(request, Effect.RISK) if risk.code not in expected]
-    return sorted(risks, key=lambda risk: (not risk.findings, bool(risk.reviewers)))
+    return sorted(
+        risks, key=lambda risk: (not risk.findings, bool(risk.reviewers), not risk.is_serious)
+    )
 
 
 def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:
@@ -236,8 +243,32 @@ def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:
         text = truncate_text(to_single_line(risk.text), 400)
         yield label, " ".join([text, *get_reason_urls(risk)])
     if others := risks[MAX_RISKS:]:
-        yield "More risks", f"{len(others)} on the request's page"
+        yield _summarize_other_risks(others)
+    for warning in _list_crossed_migrations(request):
+        yield "Migrations", warning
     yield "Gates", summarize_gates(request.gate_results.all())
+
+
+def _list_crossed_migrations(request: ChangeRequest) -> list[str]:
+    restored = find_restored_request(request) if request.kind == ChangeKind.ROLLBACK else None
+    if restored is None:
+        return []
+    history = DeploymentHistory.load(request.environment_id, before=request.pk)
+    try:
+        plan = plan_named_rollback(history, restored.label)
+    except DomainError:  # the state can no longer be restored
+        return []
+    return list(find_crossed_migrations(plan))
+
+
+def _summarize_other_risks(risks: Sequence[Reason]) -> tuple[str, str]:
+    """Return one fact that names every serious risk, and counts the rest."""
+    serious = [truncate_text(to_single_line(row.message), 200) for row in risks if row.is_serious]
+    if not serious:
+        return "More risks", f"{len(risks)} on the request's page"
+    if remaining := len(risks) - len(serious):
+        serious.append(f"Other risks: {remaining} on the request's page.")
+    return "More serious risks", " ".join(serious)
 
 
 def get_requester_ids(request: ChangeRequest) -> set[int]:

@@ -210,16 +210,17 @@ def _build_deliveries(
         together=message_id if is_urgent else "",
     )
     yield first
-    reminder_delay = kind.get_reminder_delay()
-    if reminder_delay and subscription.only_mine:
+    if not subscription.only_mine:
+        return
+    for number, remind_at in enumerate(kind.get_reminder_times(context, due_at), start=2):
         yield Delivery(
             subscription=subscription,
-            message_id=f"{message_id}.2",
+            message_id=f"{message_id}.{number}",
             kind=kind.name,
             event_id=context.event.pk,
             once=f"{dedup_key} again" if dedup_key else "",
             subject=first.subject,
-            due_at=due_at + reminder_delay,
+            due_at=remind_at,
         )
 
 

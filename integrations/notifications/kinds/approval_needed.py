@@ -1,7 +1,7 @@
 """Notification: a change request needs approval."""
 
 from collections.abc import Collection
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 from zlib import crc32
 
@@ -42,8 +42,8 @@ class ApprovalNeededNotification(ChangeRequestNotification):
             return context.subject
         return f"{context.subject}/{crc32(''.join(reason.params['finding_ids']).encode()):08x}"
 
-    def get_reminder_delay(self) -> timedelta:
-        return timedelta(days=1)
+    def get_reminder_times(self, context: EventContext, first_at: datetime) -> list[datetime]:
+        return [first_at + timedelta(days=1)]
 
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
         """Relevant while the request awaits this user's approval."""

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from catalog.permissions import Permission
+from deployments.models import Stop
 from integrations.notifications.kind import (
     ChangeRequestNotification,
     explain_reasons,
@@ -17,6 +18,7 @@ from releases.audit_events import ReleaseEvent
 from releases.history.rollback_links import get_failure_rollback_url, should_offer_rollback
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Notice
+from releases.states import ChangeRequestState
 
 _OUTCOME_MESSAGES: Final[dict[str, str]] = {
     ReleaseEvent.FAILED: "The deployment failed.",
@@ -52,14 +54,20 @@ class DeploymentFailedNotification(ChangeRequestNotification):
         return recipients
 
     def get_headline(self, request: ChangeRequest) -> str:
+        if request.state == ChangeRequestState.FAILED and _find_stop(request):
+            return f"on {request.environment.name}: stopped"
         return f"on {request.environment.name}: {request.get_state_display().lower()}"
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Describe the outcome and the recorded reason."""
         reason = context.personal_data.get("why") or context.data.get("why", "")
         text = f"{_OUTCOME_MESSAGES[context.event.type]} {reason}".strip()
+        if context.event.type == ReleaseEvent.ROLLED_BACK:
+            return _describe_rollback(request, context.data["by_request"])
         if context.event.type not in _FAILURES:
             return text
+        if context.event.type == ReleaseEvent.FAILED and (stop := _find_stop(request)):
+            text = f"{reason} {stop.stopped_by.display_name} gave this reason: “{stop.reason}”"
         if request.kind == ChangeKind.ROLLBACK:
             version = request.release.version
             return f"{text} The rollback did not complete. To reach {version}, roll back again."
@@ -79,6 +87,20 @@ class DeploymentFailedNotification(ChangeRequestNotification):
             facts=(*message.facts, ("Deployment", message.url)),
             payload={**message.payload, "url": message.url},
         )
+
+
+def _find_stop(request: ChangeRequest) -> Stop | None:
+    return Stop.objects.filter(deployment__change_request=request).first()
+
+
+def _describe_rollback(request: ChangeRequest, label: str) -> str:
+    """Say who rolled the request back, to which release and why."""
+    rollback = ChangeRequest.objects.get(pk=label.removeprefix("CR-"))
+    return (
+        f"{rollback.requested_by.display_name} rolled {request.environment.name} back to "
+        f"{rollback.release.version} in {label}: “{rollback.reason}” To deploy this change again, "
+        "fix the cause and submit a new release."
+    )
 
 
 def _advise_rollback(failed: ChangeRequest) -> str:

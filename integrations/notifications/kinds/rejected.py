@@ -21,7 +21,6 @@ _CLOSE_REASONS: Final[dict[str, str]] = {
     ReleaseEvent.EXPIRED: "The change request expired before it was deployed.",
     ReleaseEvent.START_MISSED: "The change request missed its planned start and expired.",
     ReleaseEvent.WITHDRAWN: "The change request was withdrawn.",
-    ReleaseEvent.SUPERSEDED: "A newer change request superseded this one.",
 }
 
 
@@ -31,7 +30,7 @@ class RequestRejectedNotification(ChangeRequestNotification):
     name = "rejected"
     title = "Change request rejected, withdrawn, superseded or expired"
     position = 50
-    events = tuple(_CLOSE_REASONS)
+    events = (*_CLOSE_REASONS, ReleaseEvent.SUPERSEDED)
     skips_actor = True
     verb = "closed"
 
@@ -71,6 +70,11 @@ class RequestRejectedNotification(ChangeRequestNotification):
 
     def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Give the reason, followed by the comment if there is one."""
+        if context.event.type == ReleaseEvent.SUPERSEDED:
+            return (
+                f"This request was superseded by {context.data['by_request']}, so it will not deploy "
+                f"{request.release.version} to {request.environment.name}. Its approvals do not carry over."
+            )
         reason = _CLOSE_REASONS[context.event.type]
         text = f"{reason} {context.personal_data.get('comment', '')}".strip()
         if context.event.type != ReleaseEvent.REJECTED:
