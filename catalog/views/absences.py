@@ -1,7 +1,7 @@
 """Pages for a user's own absences, and for a project's absences and delegates."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
@@ -11,12 +11,12 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 
 from catalog.access.affected_projects import get_user_project_ids
-from catalog.actions.assign_delegate import assign_delegate
+from catalog.actions.assign_delegate import ASSIGN_DELEGATE_ACTION, assign_delegate
 from catalog.actions.create_absence import create_absence
 from catalog.actions.end_absence import end_absence
 from catalog.errors import InvalidInput
 from catalog.forms.absences import AbsenceForm, DelegateForm
-from catalog.models import Absence, Deputy, Membership, User
+from catalog.models import Absence, ConfigChange, Deputy, Membership, User
 from catalog.permissions import Permission
 from catalog.views.last_reviewer import LastReviewerWarningMixin
 from catalog.views.page import Page, PageAction
@@ -30,6 +30,8 @@ class RoleCoverage:
     membership: Membership
     others: list[str]
     deputy: Deputy | None
+    proposal: ConfigChange | None
+    """A delegate's assignment that waits for a second person."""
 
     @property
     def title(self) -> str:
@@ -53,6 +55,7 @@ def build_absence_coverage(
     by_person: Mapping[int, list[Membership]] = defaultdict(list)
     names_by_role: Mapping[tuple[int, int], dict[str, None]] = defaultdict(dict)
     absences = list(absences)
+    proposals = _load_proposals(absences)
     absent_ids = {absence.person_id for absence in absences}
     for membership in memberships:
         members = membership.team.members.all() if membership.team else [membership.user]
@@ -61,27 +64,30 @@ def build_absence_coverage(
                 by_person[person.pk].append(membership)
             else:
                 names_by_role[membership.project_id, membership.role_id][person.display_name] = None
-    return [
-        AbsenceCoverage(
-            absence,
-            [
-                RoleCoverage(
-                    own_membership,
-                    list(names_by_role[own_membership.project_id, own_membership.role_id]),
-                    next(
-                        (
-                            delegation
-                            for delegation in absence.deputies.all()
-                            if delegation.stands_for_id == own_membership.pk
-                        ),
-                        None,
-                    ),
-                )
-                for own_membership in by_person[absence.person_id]
-            ],
-        )
-        for absence in absences
-    ]
+    covers = []
+    for absence in absences:
+        delegates = {row.stands_for_id: row for row in reversed(absence.deputies.all())}
+        roles = []
+        for membership in by_person[absence.person_id]:
+            others = list(names_by_role[membership.project_id, membership.role_id])
+            proposal = proposals.get((absence.pk, membership.pk))
+            roles.append(RoleCoverage(membership, others, delegates.get(membership.pk), proposal))
+        covers.append(AbsenceCoverage(absence, roles))
+    return covers
+
+
+def _load_proposals(absences: Collection[Absence]) -> dict[tuple[int, int], ConfigChange]:
+    """Return the pending assignments of delegates, by the IDs of the absence and the membership."""
+    if not absences:
+        return {}
+    changes = ConfigChange.objects.pending().filter(
+        action=ASSIGN_DELEGATE_ACTION, arguments__0__0__pk__in=[row.pk for row in absences]
+    )
+    proposals = {}
+    for change in changes:
+        absence, membership = change.arguments[0][:2]
+        proposals[absence["pk"], membership["pk"]] = change
+    return proposals
 
 
 def _with_delegates(absences: QuerySet[Absence]) -> QuerySet[Absence]:

@@ -31,6 +31,7 @@ from catalog.protection.reviewers import (
 )
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
+from catalog.zones import localize_timestamps
 
 _LABEL_BY_CODENAME: Final = {
     permission.codename: label.capitalize() for permission, label in PERMISSION_LABELS.items()
@@ -136,6 +137,9 @@ class RejectConfigChange(PageAction, ConfigChangePage):
         return "The change was closed without being applied."
 
 
+_TIME_FIELDS = frozenset({"from", "until", "expires"})
+
+
 def build_diff_row(row: dict[str, str | None]) -> dict[str, str | None]:
     """Convert a row of a stored diff for ``components/diff_table.html``."""
     before, after = row["before"], row["after"]
@@ -150,6 +154,8 @@ def build_diff_row(row: dict[str, str | None]) -> dict[str, str | None]:
         before, after = _label_permissions(before), _label_permissions(after)
     elif name.startswith("permissions / "):
         name = f"permissions / {_label_permissions(name.removeprefix('permissions / '))}"
+    elif name in _TIME_FIELDS:
+        before, after = before and localize_timestamps(before), after and localize_timestamps(after)
     return {"name": name, "change": change, "old": before, "new": after}
 
 

@@ -14,6 +14,7 @@ from catalog.errors import NotPermitted
 from catalog.models import Deputy, Membership
 from catalog.protection.errors import ConfigChangeOutdated
 from catalog.protection.reviewers import find_reviewers
+from catalog.zones import format_local_time
 from portal.inbox.query import count_pending_tasks
 from tests.catalog.protection.helpers import proposed
 from tests.releases.team import Team
@@ -65,6 +66,19 @@ def test_proposal_is_closed_when_the_absence_ends(team):
     change.refresh_from_db()
     other.refresh_from_db()
     assert (change.state, other.state) == ("outdated", "pending")
+
+
+def test_pages_show_a_pending_proposal_with_readable_times(team):
+    change = propose(team.sam, "security", team.ben, by=team.pat)
+    pages = [(team.sam, "/account/absences/"), (team.pat, "/projects/orders/absences/")]
+    for user, url in pages:
+        assert f'{change.get_absolute_url()}">View proposal' in team.browser(user).get(url).text
+    page = team.browser(team.sam).get(change.get_absolute_url()).text
+    assert f"<span>{format_local_time(team.sam.absences.get().ends_at)}</span>" in page
+
+    reject_config_change(change, by=team.sam)
+    for user, url in pages:
+        assert "View proposal" not in team.browser(user).get(url).text
 
 
 def test_absent_person_can_refuse(team):
