@@ -85,7 +85,7 @@ def issue_token(  # noqa: PLR0913 -- the job's details are optional
             "expires": expires_at.astimezone(UTC).strftime("%Y-%m-%d %H:%M UTC"),
         }
         token.confirmation_ids = request_ci_confirmation(
-            account.service_account, "API token", details, by=by
+            account.service_account, f"API token ({token.prefix}…)", details, by=by
         )
     token.save(force_insert=True)
     record(

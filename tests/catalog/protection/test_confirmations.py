@@ -107,6 +107,11 @@ def view(site, path):
     return response.text
 
 
+def test_confirmations_of_two_tokens_have_different_titles(site, settings):
+    first, second = (get_change(with_token(site, settings)[0]) for _ in range(2))
+    assert first.summary != second.summary
+
+
 @pytest.mark.parametrize("create", [with_token, with_trust, with_role])
 def test_new_credential_is_not_ci_until_confirmed(site, settings, create):
     credential, client = create(site, settings)
