@@ -11,6 +11,7 @@ from django.urls import reverse
 from django.utils.functional import cached_property
 
 from catalog.access.project_permissions import get_project_permissions
+from catalog.errors import DomainError
 from catalog.models import Environment
 from catalog.permissions import Permission
 from catalog.protection.review import find_proposals
@@ -33,10 +34,12 @@ from deployments.inventory.acceptance_duties import (
 )
 from deployments.inventory.acceptances import DEFAULT_ACCEPTANCE_PERIOD
 from deployments.inventory.finding_resolution import describe_unchecked_artifacts
+from deployments.live_state.rollback import plan_redeployment
+from deployments.views.rollback_preview import preview_plan
 from models_registry.models import Finding, FindingState
 from models_registry.models.finding import VULNERABILITY_KIND
 from releases.models import ChangeKind
-from releases.policy.approval_preview import describe_required_approvals
+from releases.policy.approval_preview import describe_required_approvals, parse_loaded_policies
 from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
 
 
@@ -94,13 +97,17 @@ class FindingPage(Page):
         may_submit = is_unresolved and permissions.has(Permission.SUBMIT_CHANGE, environment.pk)
         environment_url = reverse("deployments:environment", args=[project.slug, environment.name])
         may_deploy = is_unresolved and permissions.has(Permission.DEPLOY, environment.pk)
+        can_restore = kind is not None and kind.can_restore and finding.facts.get("approved") != ""
+        may_restore = may_submit and can_restore
         return {
             "vulnerability": describe_vulnerability(finding),
             "unchecked": describe_unchecked_artifacts(finding)
             if is_unresolved and finding.kind == VULNERABILITY_KIND
             else [],
             "comparison": compare_versions(finding),
-            **(self._describe_approvals(environment) if may_submit else {}),
+            **(
+                self._describe_approvals(environment, may_restore=may_restore) if may_submit else {}
+            ),
             "may_assign": may_deploy
             and finding.inventory_model_id is None
             and finding.owner_id != self.caller.pk,
@@ -111,10 +118,7 @@ class FindingPage(Page):
                 finding, may_read_log=permissions.has(Permission.VIEW_AUDIT)
             ),
             "pending_fixes": find_pending_fixes(finding),
-            "may_restore": may_submit
-            and kind is not None
-            and kind.can_restore
-            and self.finding.facts.get("approved") != "",
+            "may_restore": may_restore,
             "may_adopt": may_submit and kind is not None and kind.can_adopt,
             "may_record_fix": permissions.has(Permission.HANDLE_INCIDENTS, environment.pk),
             "may_register": permissions.has(Permission.REGISTER_ARTIFACT),
@@ -155,17 +159,27 @@ class FindingPage(Page):
             "proposal": find_proposals(ACCEPT_ACTION, finding).first(),
         }
 
-    def _describe_approvals(self, environment: Environment) -> dict[str, str]:
+    def _describe_approvals(self, environment: Environment, *, may_restore: bool) -> dict[str, str]:
         activation = getattr(self.finding, "activation", None)
         baselines = filter_applicable_summaries(environment, self.finding.baselines)  # type: ignore[attr-defined]  # annotated
+        restore_approvers = describe_required_approvals(activation, baselines, ChangeKind.ROLLBACK)
+        policy = parse_loaded_policies(activation, baselines).own
+        if may_restore and policy and policy.immediate_rollback:
+            restore_approvers = self._preview_revert(environment) or restore_approvers
         return {
-            "restore_approvers": describe_required_approvals(
-                activation, baselines, ChangeKind.ROLLBACK
-            ),
+            "restore_approvers": restore_approvers,
             "adopt_approvers": describe_required_approvals(
                 activation, baselines, ChangeKind.PROMOTION
             ),
         }
+
+    def _preview_revert(self, environment: Environment) -> str:
+        """Return who must approve the user's rollback, which may be immediate. Empty if it is blocked."""
+        try:
+            plan = plan_redeployment(environment, {str(self.finding.facts.get("artifact", ""))})
+            return preview_plan(plan, environment, self.caller).approvers
+        except DomainError:
+            return ""
 
 
 class RevertDrift(PageAction, FindingPage):

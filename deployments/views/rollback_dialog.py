@@ -6,6 +6,7 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from catalog.errors import DomainError
+from catalog.models import ArtifactKind
 from common.text_lists import join_first
 from deployments.live_state.rollback import plan_named_rollback
 from releases.changes.list_rows import get_change_request_url
@@ -157,6 +158,9 @@ def _describe_item(plan: RollbackPlan, current: DeployedItem, possible: Deployed
         return f"{known}possibly {possible.label} → {label}"
     if is_changed:
         return f"{current.label} → {label}"
+    uri = plan.items[current.artifact_id].uri
+    if current.uri != uri and current.kind != ArtifactKind.IMAGE:
+        return f"{current.label} → {label} (same digest, but from {uri or 'no address'})"
     if current.label != label:
         return f"{current.label} → {label} (same digest)"
     return f"stays at {label}"
