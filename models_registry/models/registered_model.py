@@ -12,6 +12,12 @@ if TYPE_CHECKING:
     from catalog.models import User
 
 
+def without_internal_tags(tags: dict[str, str]) -> dict[str, str]:
+    """Leave out the tags in which MLflow stores a prompt."""
+    prefixes = ("mlflow.prompt.", "_mlflow_")
+    return {key: value for key, value in tags.items() if not key.startswith(prefixes)}
+
+
 class RegisteredModelQuerySet(models.QuerySet["RegisteredModel"]):
     def visible_to(self, user: "User") -> RegisteredModelQuerySet:
         """Return the models in projects that the user can view."""
@@ -60,6 +66,10 @@ class RegisteredModel(models.Model):
     def is_prompt(self) -> bool:
         """Whether this is a prompt, which MLflow stores as a model without files. Reads the artifact."""
         return self.artifact.kind == ArtifactKind.PROMPT
+
+    @property
+    def user_tags(self) -> dict[str, str]:
+        return without_internal_tags(self.tags)
 
     def get_registry_url(self, number: int | None = None) -> str:
         """Return the link to the model, or to a version, in its registry. Empty if there is none."""

@@ -31,6 +31,7 @@ from models_registry.models import (
     Voucher,
 )
 from models_registry.models.finding import count_open_findings
+from models_registry.models.registered_model import without_internal_tags
 from models_registry.retraining.display import build_retraining_summary
 from models_registry.sync.aliases import describe_pending_aliases
 from models_registry.sync.status_tags import without_status_tags
@@ -168,7 +169,7 @@ class ModelVersionPage(Page):
             "model": model,
             "project": model.registry.project,
             "parameters": sorted(version.parameters.items()),
-            "tags": sorted(without_status_tags(version.tags).items()),
+            "tags": sorted(without_internal_tags(without_status_tags(version.tags)).items()),
             "inputs": version.signature.get("inputs", []),
             "outputs": version.signature.get("outputs", []),
             "findings": [(finding, None) for finding in get_display_findings(findings)],

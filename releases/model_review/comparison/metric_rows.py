@@ -96,9 +96,7 @@ def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal, dataset: st
         champion=format_measure(line.champion),
         challenger=format_measure(line.challenger),
         difference=format_signed(line.difference),
-        relative=""
-        if line.relative is None
-        else f"{format_signed(round(line.relative * 100, 1))} %",
+        relative=f"{format_signed(round(line.relative * 100, 1))} %" if line.relative else "",
         change_label=get_change_label(line),
         tone=TONES.get(line.change, "neutral"),
         notes=_get_notes(line),

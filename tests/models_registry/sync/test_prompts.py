@@ -74,6 +74,7 @@ def test_pages_say_what_the_digest_of_a_prompt_covers(model_project, release, cl
         page = client.get(url, follow=True).text
         assert "Text and configuration hashed" in page
         assert "Files hashed" not in page and "every file" not in page
+        assert "mlflow.prompt." not in page and "_mlflow_" not in page
 
 
 def test_webhook_hint_imports_a_version_whose_number_was_taken_through_the_api(

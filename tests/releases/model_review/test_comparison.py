@@ -20,6 +20,7 @@ from releases.model_review.comparison.comparison import (
     MetricComparisonRow,
     compare_versions,
 )
+from releases.model_review.comparison.metric_rows import build_metric_rows
 from releases.model_review.comparison.pages import compare_in_environment
 from releases.model_review.comparison.panel import build_comparison_panel
 from releases.model_review.comparison.version_data import load_version_data
@@ -288,6 +289,15 @@ def test_inconclusive_report_is_read_if_policy_allows(scene):
     )
     again = reevaluate(reevaluated.number, by=scene.admin)
     assert gate_of(again, "drift").outcome == "inconclusive"
+
+
+def test_unchanged_metric_has_no_percentage():
+    score = MetricMeasurement("auc", "", Decimal("0.8"), "MLflow")
+    line = MetricComparisonRow(
+        metric="auc", slice="", challenger=score, champion=score, greater_is_better=True
+    )
+    [row], _ = build_metric_rows([line])
+    assert (row.difference, row.relative) == ("0", "")
 
 
 def test_query_count_does_not_grow_with_models(scene, django_assert_num_queries):
