@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from itertools import pairwise
 from typing import Any, Final
 
@@ -72,7 +73,7 @@ class PolicyStep(SetupStep):
     def get_progress(self, state: SetupState) -> StepProgress:
         """Complete when every environment has an active policy."""
         messages = [
-            _describe(environment, state.policies[environment.pk].policy_version, previous)
+            _describe(state, environment, previous)
             for previous, environment in pairwise([None, *state.environments])
             if environment and environment.pk in state.policies
         ]
@@ -132,10 +133,9 @@ def _resolve_choice(state: SetupState, index: int, kind: str, chosen: str) -> Po
     return require_predecessor(version, state.environments[index - 1], by=state.caller)
 
 
-def _describe(
-    environment: Environment, version: PolicyVersion, previous: Environment | None
-) -> str:
-    text = f"{environment.name}: {_format_policy(version)}"
+def _describe(state: SetupState, environment: Environment, previous: Environment | None) -> str:
+    version = state.policies[environment.pk].policy_version
+    text = f"{environment.name}: {_format_policy(version, state)}"
     if previous is None or set(previous.names) & set(get_predecessors(version)):
         return text
     return (
@@ -160,12 +160,12 @@ def _build_choices(offered: Iterable[PolicyVersion], state: SetupState) -> list[
     by_title = sorted(offered, key=lambda version: version.policy.title)
     # Choosing the preset of an existing policy would activate that policy, not a new one.
     existing = {version.policy.name for version in by_title}
-    choices = [(f"version:{version.pk}", _format_policy(version)) for version in by_title]
+    choices = [(f"version:{version.pk}", _format_policy(version, state)) for version in by_title]
     if has_global_permission(state.caller, GlobalPermission.EDIT_POLICIES):
         choices += [
             (
                 f"preset:{name}",
-                f"New: {preset['title']} ({_summarize_requirements(preset['document'])})",
+                f"New: {preset['title']} ({_summarize_requirements(preset['document'], state)})",
             )
             for name, preset in get_policy_presets().items()
             if get_preset_policy_name(name, existing) not in existing
@@ -174,14 +174,19 @@ def _build_choices(offered: Iterable[PolicyVersion], state: SetupState) -> list[
     return choices
 
 
-def _format_policy(version: PolicyVersion) -> str:
+def _format_policy(version: PolicyVersion, state: SetupState) -> str:
     scope = "; a preset update is available" if get_preset_update(version.document) else ""
-    return f"{version.policy.title} ({_summarize_requirements(version.document)}{scope})"
+    return f"{version.policy.title} ({_summarize_requirements(version.document, state)}{scope})"
 
 
-def _summarize_requirements(document: Mapping[str, Any]) -> str:
-    """Summarize the requirements for an image, the most common artifact kind, and for a model."""
-    return f"requires {summarize_requirements(Policy.from_document(document), ArtifactKind.IMAGE)}"
+def _summarize_requirements(document: Mapping[str, Any], state: SetupState) -> str:
+    """Summarize the requirements for an image and a model, or for a model if the pipeline ships no code."""
+    policy, kind = Policy.from_document(document), ArtifactKind.IMAGE
+    if state.project.pipeline_settings.get("is_model_only"):
+        kind = ArtifactKind.MODEL
+        gates = [gate for gate in policy.gates if kind in (gate.applies_to.kinds or [kind])]
+        policy = replace(policy, gates=tuple(gates))
+    return f"requires {summarize_requirements(policy, kind)}"
 
 
 def _suggest_model_policy(state: SetupState, environment: Environment) -> str:

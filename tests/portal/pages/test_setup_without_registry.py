@@ -71,6 +71,15 @@ def test_project_can_ship_only_the_model(set_up, admin):
     assert "where builds are kept" not in page_text(page).lower()
 
 
+def test_policy_summary_of_a_model_only_project_omits_the_tests(set_up, admin):
+    admin.post(STEP, {"model": "churn", "is_model_only": "on"})
+    set_up("environments", reached="pipeline")
+    production = Project.objects.get(slug="orders").environments.get(name="production")
+    text = page_text(set_up("policy", **{f"in_{production.pk}": "preset:model-and-service"}))
+    summaries = re.findall(r"Model and service[^(<]*\(requires ([^)]*)\)", text)
+    assert set(summaries) == {"the quality gate and 1 approval"}
+
+
 def test_model_can_be_added_to_a_pipeline_and_removed_again(set_up, admin):
     set_up("environments", reached="pipeline")
     before = set_up("pipeline", use_token="on", system="gitlab").context["snippet"].text
