@@ -234,7 +234,17 @@
     }
   }
 
+  // On a narrow screen, a tab bar scrolls sideways.
+  function revealCurrentTabs(scope) {
+    for (const tab of scope.querySelectorAll(".gh-tabs [aria-current]")) {
+      const bar = tab.closest(".gh-tabs");
+      const hidden = tab.getBoundingClientRect().right - bar.getBoundingClientRect().right;
+      if (hidden > 0) bar.scrollLeft += Math.ceil(hidden) + 32;
+    }
+  }
+
   function wire(scope) {
+    revealCurrentTabs(scope);
     relativeTimes(scope);
     wireFilters(scope);
     stackTables(scope);
