@@ -23,3 +23,11 @@ class EvidenceRejected(EvidenceRefused):
         extra: dict[str, object] | None = None,
     ) -> None:
         super().__init__(sentence, fields=fields or {"file": [sentence]}, extra=extra)
+
+
+class InvalidJson(EvidenceRejected):
+    """The text is not acceptable JSON. ``problem`` completes a sentence about it."""
+
+    def __init__(self, problem: str) -> None:
+        super().__init__(f"The report {problem}")
+        self.problem = problem

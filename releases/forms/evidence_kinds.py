@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from django import forms
 
-from report_formats.errors import EvidenceRejected
+from report_formats.errors import EvidenceRejected, InvalidJson
 from report_formats.parsing.strict_json import read_json
 
 _MAX_LENGTH: Final = 100_000
@@ -58,10 +58,10 @@ class EvidenceKindForm(forms.Form):
         raw = self.cleaned_data["definition"].encode(errors="replace")
         try:
             return read_json(BytesIO(raw), limit=4 * _MAX_LENGTH)
-        except EvidenceRejected as error:
-            raise forms.ValidationError(
-                error.message.replace("The report", "The definition")
-            ) from None
+        except InvalidJson as error:
+            raise forms.ValidationError(f"The definition {error.problem}") from None
+        except EvidenceRejected:
+            raise forms.ValidationError("The definition is not valid JSON.") from None
 
 
 def format_json(document: Any) -> str:

@@ -16,7 +16,7 @@ from releases.forms.policy_time_limits import TimeLimitsForm
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy.document.descriptions import order_policy_fields
 from releases.policy_presets import get_policy_presets
-from report_formats.errors import EvidenceRejected
+from report_formats.errors import EvidenceRejected, InvalidJson
 from report_formats.parsing.strict_json import read_json
 
 MAX_DOCUMENT_LENGTH: Final = 200_000
@@ -82,8 +82,10 @@ class PolicyDocumentForm(forms.Form):
         raw = self.cleaned_data["document"].encode(errors="replace")
         try:
             return read_json(io.BytesIO(raw), limit=4 * MAX_DOCUMENT_LENGTH)
-        except EvidenceRejected as error:
-            raise forms.ValidationError(str(error).replace("The report", "The document")) from None
+        except InvalidJson as error:
+            raise forms.ValidationError(f"The document {error.problem}") from None
+        except EvidenceRejected:
+            raise forms.ValidationError("The document is not valid JSON.") from None
 
 
 def get_common_gates() -> dict[str, dict[str, Any]]:

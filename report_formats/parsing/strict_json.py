@@ -12,7 +12,7 @@ from itertools import islice
 from typing import Any, BinaryIO, Final, NoReturn
 
 from common.canonical import MAX_SAFE_INTEGER, Json
-from report_formats.errors import EvidenceRejected
+from report_formats.errors import EvidenceRejected, InvalidJson
 from report_formats.parsing.bounded_read import read_text, truncate_line
 from report_formats.parsing.console_text import skip_notices
 
@@ -51,9 +51,7 @@ def read_tool_json(stream: BinaryIO, *, limit: int) -> Json:
     """
     first, *more = islice(iter_tool_json_documents(read_text(stream, limit=limit)), 2)
     if more:
-        raise EvidenceRejected(
-            "The report has several JSON documents. Upload each as its own file."
-        )
+        raise InvalidJson("has several JSON documents. Upload each as its own file.")
     return first
 
 
@@ -70,9 +68,7 @@ def iter_tool_json_documents(text: str, *, with_text: bool = False) -> Iterator[
         if with_text and (line := _TEXT_LINE.match(text, offset)):
             value, offset = line[0], line.end()
             if (text_lines := text_lines + 1) > MAX_TEXT_LINES:
-                raise EvidenceRejected(
-                    f"The report has more than {MAX_TEXT_LINES:,} lines that are not JSON."
-                )
+                raise InvalidJson(f"has more than {MAX_TEXT_LINES:,} lines that are not JSON.")
         else:
             with _translate_json_errors():
                 value, offset = decoder.raw_decode(text, offset)
@@ -109,11 +105,11 @@ def _translate_json_errors() -> Iterator[None]:
     try:
         yield
     except json.JSONDecodeError as error:
-        raise EvidenceRejected(
-            f"The report is not valid JSON: {error.msg} (line {error.lineno}, column {error.colno})."
+        raise InvalidJson(
+            f"is not valid JSON: {error.msg} (line {error.lineno}, column {error.colno})."
         ) from None
     except RecursionError:
-        raise EvidenceRejected("The report is nested too deeply.") from None
+        raise InvalidJson("is nested too deeply.") from None
 
 
 def _build_strict_object(pairs: Iterable[tuple[str, Any]]) -> dict[str, Any]:
@@ -144,7 +140,7 @@ def _build_object_fast(pairs: Sequence[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _duplicate_key_error(name: str) -> EvidenceRejected:
-    return EvidenceRejected(f"The report has the key {_quote(name)} twice in one object.")
+    return InvalidJson(f"has the key {_quote(name)} twice in one object.")
 
 
 def _sanitize(value: Any) -> Any:
@@ -168,24 +164,24 @@ def _validate_strings(value: Any) -> None:
 
 def _validate_string(text: str) -> None:
     if "\0" in text:
-        raise EvidenceRejected(f"The report has a NUL character in the string {_quote(text)}.")
+        raise InvalidJson(f"has a NUL character in the string {_quote(text)}.")
     if not text.isascii():
         try:
             text.encode()
         except UnicodeEncodeError:
-            raise EvidenceRejected(
-                f"The report has an unpaired Unicode surrogate in the string {_quote(text)}."
+            raise InvalidJson(
+                f"has an unpaired Unicode surrogate in the string {_quote(text)}."
             ) from None
 
 
 def _reject_constant(name: str) -> NoReturn:
-    raise EvidenceRejected(f"The report has the value {name}, which is not a JSON number.")
+    raise InvalidJson(f"has the value {name}, which is not a JSON number.")
 
 
 def _parse_strict_int(digits: str) -> int:
     if _is_too_large(digits):
-        raise EvidenceRejected(
-            f"The report has the integer {truncate_line(digits, 30)}, which is outside the "
+        raise InvalidJson(
+            f"has the integer {truncate_line(digits, 30)}, which is outside the "
             f"range ±{MAX_SAFE_INTEGER}."
         )
     return int(digits)
@@ -202,9 +198,7 @@ def _is_too_large(digits: str) -> bool:
 def _parse_finite_float(digits: str) -> float:
     number = float(digits)
     if not math.isfinite(number):
-        raise EvidenceRejected(
-            f"The report has the number {truncate_line(digits, 30)}, which is too large."
-        )
+        raise InvalidJson(f"has the number {truncate_line(digits, 30)}, which is too large.")
     return number
 
 

@@ -78,6 +78,10 @@ def test_validation_errors_show_json_path_and_save_nothing(policy, browse):
         ("{", "line 1, column 2"),
         ('{"gates": NaN}', "NaN"),
         ('{"gates": [], "gates": []}', "twice"),
+        (
+            '{"The report": 1, "The report": 2}',
+            "The document has the key &quot;The report&quot; twice",
+        ),
         ("[]", "A policy must be a JSON object"),
         ('{"schema": "other/v9"}', "gatehouse.policy/v1"),
         ("", "required"),
