@@ -18,11 +18,11 @@ setting() {
 }
 
 # As in Compose, ignore a byte order mark, CRLF, quotes, "export", spaces and comments. The last line wins.
+# Only a space starts a comment, and only LF ends a line.
 read_env_file() {
-  bom=$(printf '\357\273\277')
-  LC_ALL=C tr -d '\r' <.env \
-    | LC_ALL=C sed -n -E "s/^($bom)?[[:blank:]]*(export[[:blank:]]+)?$1[[:blank:]]*[=:][[:blank:]]*//p" \
-    | LC_ALL=C sed -E -e "s/^[\"']([^\"']*)[\"'].*/\1/" -e 's/[[:blank:]]+(#.*)?$//' | tail -n 1
+  bom=$(printf '\357\273\277') nbsp=$(printf '\302\240')
+  LC_ALL=C sed -n -E "s/^($bom)?[[:blank:]]*(export[[:blank:]]+)?$1[[:blank:]]*[=:][[:blank:]]*//p" .env \
+    | LC_ALL=C sed -E -e "s/^[\"']([^\"']*)[\"'].*/\1/" -e 's/ #.*//' -e "s/([[:space:]]|$nbsp)+\$//" | tail -n 1
 }
 
 # Use only letters and digits, because the secrets appear in URLs.

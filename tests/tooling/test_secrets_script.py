@@ -54,6 +54,7 @@ def make_secrets(tmp_path, settings, encoding="utf-8", **variables):
         "\ufeffGATEHOUSE_HOST=gh.example.com\n",
         "GATEHOUSE_HOST=old.example.com\n  export GATEHOUSE_HOST = gh.example.com\n",
         'GATEHOUSE_HOST="gh.example.com"#production\n',
+        "GATEHOUSE_HOST=gh.example.com\u00a0\n",
         "LOG_ORIGIN: gh.example.com/gatehouse\n",
     ],
 )
@@ -86,6 +87,14 @@ def test_secrets_script_makes_no_key_from_utf16(tmp_path):
 def test_secrets_script_makes_no_key_for_an_invalid_name(tmp_path, host):
     result = make_secrets(tmp_path, f"GATEHOUSE_HOST={host}\n")
     assert result.returncode == 1 and host in result.stderr
+    assert not (tmp_path / "secrets/signer_key").exists()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("rest", ["\t# production\n", "\rOTHER=1\r"])
+def test_secrets_script_rejects_a_name_that_compose_reads_with_its_suffix(tmp_path, rest):
+    result = make_secrets(tmp_path, f"GATEHOUSE_HOST=gh.example.com{rest}")
+    assert result.returncode == 1 and "cannot be named" in result.stderr
     assert not (tmp_path / "secrets/signer_key").exists()
 
 
