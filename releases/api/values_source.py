@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.artifact_versions import (
+from catalog.api.artifact_version_serializers import (
     CommitSerializer,
     build_changed_paths_field,
     build_tag_object_field,

@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.artifact_versions import AuthorSerializer, build_tag_object_field
+from catalog.api.artifact_version_serializers import AuthorSerializer, build_tag_object_field
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
