@@ -98,6 +98,7 @@ class BaseViewSet(ViewSetMixin, BaseApiView):
 
     tag: ClassVar[str]
     operation_prefix: ClassVar[str | None] = None
+    required_scope = Scope.ADMIN  # takes precedence over the scope of a second base class
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
@@ -133,7 +134,8 @@ class BaseViewSet(ViewSetMixin, BaseApiView):
 
     @classmethod
     def _add_to_schema(cls, name: str, handler: Any) -> None:
-        if name in _DRF_ATTRIBUTES or hasattr(BaseViewSet, name):
+        is_inherited = any(hasattr(base, name) for base in cls.__bases__)
+        if is_inherited or name in _DRF_ATTRIBUTES:
             raise ImproperlyConfigured(f"{cls.__name__}.{name} hides an attribute of the view.")
         operation: Operation = handler.operation
         prefix = cls.operation_prefix or cls.tag.replace(" ", "_").replace("-", "_")

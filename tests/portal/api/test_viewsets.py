@@ -11,6 +11,7 @@ from rest_framework import serializers
 from rest_framework.response import Response
 from rest_framework.test import APIRequestFactory, force_authenticate
 
+from catalog.api.endpoint import BaseApiView
 from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from catalog.models import ApiToken, User
 from catalog.models import TokenScope as Scope
@@ -70,6 +71,21 @@ def test_handler_accepts_only_its_scope(handler, method, required):
     view = NoteViewSet.as_route(handler)
     accepted = [scope for scope in Scope if send(view, method, scope).status_code != 403]
     assert accepted == [required]
+
+
+def test_write_does_not_inherit_the_scope_of_a_second_base_class():
+    class ChangeEndpoint(BaseApiView):
+        required_scope = Scope.CHANGES
+
+    class ChangeViewSet(BaseViewSet, ChangeEndpoint):
+        tag = "changes"
+
+        @Delete("Delete the changes", status=204)
+        def destroy(self, request):
+            return Response(status=204)
+
+    response = send(ChangeViewSet.as_route("destroy"), "DELETE", Scope.CHANGES)
+    assert response.status_code == 403
 
 
 def test_route_serves_only_its_own_handlers():
