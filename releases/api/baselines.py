@@ -6,17 +6,16 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from catalog.errors import InvalidInput
 from catalog.models import Project, User
-from catalog.models import TokenScope as Scope
 from catalog.models.project import RiskTier, Tier
 from catalog.permissions import GlobalPermission, require_global_permission
 from releases.actions.activate_baseline import activate_baseline
@@ -121,18 +120,15 @@ class BaselineReplaySerializer(serializers.Serializer[Any]):
     warnings = serializers.ListField(child=serializers.CharField(), help_text=WARNINGS_HELP)
 
 
-class BaselinesView(BaseApiView):
-    """``baseline-policies/``."""
+class BaselineViewSet(BaseViewSet):
+    """The baseline policies of the organization."""
 
-    queryset = BaselinePolicy.objects.none()
+    tag = "policies"
+    operation_prefix = "baseline_policies"
+    serializer_class = BaselineSerializer
 
-    @api_operation(
-        "policies",
-        "List the active baseline policies",
-        name="baseline_policies_list",
-        response=BaselineSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List the active baseline policies")
+    def list(self, request: Request) -> Response:
         """Projects that you cannot see are counted, not named."""
         visibility = BaselineVisibility(self.caller)
         rows = self.paginate_queryset(visibility.baselines()) or []
@@ -140,16 +136,13 @@ class BaselinesView(BaseApiView):
             BaselineSerializer([visibility.annotate(row) for row in rows], many=True).data
         )
 
-    @api_operation(
-        "policies",
+    @Post(
         "Activate a baseline policy, or roll out a new version of one",
-        name="baseline_policies_activate",
         body=NewBaselineSerializer,
         response=ActivatedBaselineSerializer,
         status=201,
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request) -> Response:
+    def activate(self, request: Request) -> Response:
         """Requires ``edit_policies``. Replaces the policy's active baseline, if it has one."""
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         params = _resolve_projects(self.validate_body(NewBaselineSerializer), self.caller)
@@ -161,51 +154,24 @@ class BaselinesView(BaseApiView):
         visible = BaselineVisibility(self.caller).annotate(baseline)
         return Response({**BaselineSerializer(visible).data, "warnings": warnings}, status=201)
 
-
-class BaselineView(BaseApiView):
-    """``baseline-policies/{name}/``, by the name of the policy."""
-
-    @api_operation(
-        "policies",
-        "Get a baseline policy",
-        name="baseline_policies_read",
-        response=BaselineSerializer,
-    )
-    def get(self, request: Request, name: str) -> Response:
+    @Get("Get a baseline policy")
+    def read(self, request: Request, name: str) -> Response:
         """Returns 404 if the policy is not an active baseline."""
         return Response(BaselineSerializer(self._get_baseline(name)).data)
 
-    @api_operation(
-        "policies",
-        "Remove a baseline policy",
-        name="baseline_policies_remove",
-        status=202,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, name: str) -> Response:
+    @Delete("Remove a baseline policy", status=202)
+    def remove(self, request: Request, name: str) -> Response:
         """Requires ``edit_policies`` and always needs approval from a second person."""
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         remove_baseline(self._get_baseline(name).policy, by=self.caller)
         return Response(status=204)
 
-    def _get_baseline(self, name: str) -> BaselinePolicy:
-        visibility = BaselineVisibility(self.caller)
-        rows = visibility.baselines().filter(policy__name=name)
-        return visibility.annotate(get_or_not_found(rows, f"no baseline policy {name}"))
-
-
-class BaselineReplayView(BaseApiView):
-    """``baseline-policies/{name}/replay/``."""
-
-    @api_operation(
-        "policies",
+    @Post(
         "Replay past change requests against a proposed baseline",
-        name="baseline_policies_replay",
         body=BaselineSettingsSerializer,
         response=BaselineReplaySerializer,
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request, name: str) -> Response:
+    def replay(self, request: Request, name: str) -> Response:
         """Requires ``edit_policies``. Accepts drafts and changes nothing."""
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         params = _resolve_projects(self.validate_body(BaselineSettingsSerializer), self.caller)
@@ -214,6 +180,11 @@ class BaselineReplayView(BaseApiView):
         )
         report = replay_baseline(proposal.proposed, by=self.caller)
         return Response(BaselineReplaySerializer(report).data)
+
+    def _get_baseline(self, name: str) -> BaselinePolicy:
+        visibility = BaselineVisibility(self.caller)
+        rows = visibility.baselines().filter(policy__name=name)
+        return visibility.annotate(get_or_not_found(rows, f"no baseline policy {name}"))
 
 
 def _resolve_projects(params: dict[str, Any], user: User) -> dict[str, Any]:

@@ -7,15 +7,14 @@ from typing import Any, Final
 from django.http import HttpResponse
 from django.utils import timezone
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema, extend_schema_serializer
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation, query_parameter
+from catalog.api.openapi import query_parameter
 from catalog.api.strict import StrictDateTimeField
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Get
 from releases.api.locks import LockSerializer
 from releases.calendar.agenda import AgendaFilter, load_agenda
 from releases.calendar.ical_export import ICAL_CONTENT_TYPE, export_ical
@@ -79,14 +78,14 @@ class CalendarSerializer(serializers.Serializer[Any]):
     )
 
 
-class CalendarView(BaseApiView):
-    """``calendar/``."""
+class CalendarViewSet(BaseViewSet):
+    """The calendar, as JSON or as an iCalendar file."""
 
-    @api_operation(
-        "calendar",
+    tag = "calendar"
+    serializer_class = CalendarSerializer
+
+    @Get(
         "Get the calendar",
-        name="calendar_read",
-        response=CalendarSerializer,
         parameters=[
             query_parameter("from", datetime, "The start of the range. Defaults to now."),
             query_parameter(
@@ -98,7 +97,7 @@ class CalendarView(BaseApiView):
             query_parameter("project", str, "Limit the results to the project with this slug."),
         ],
     )
-    def get(self, request: Request) -> Response:
+    def read(self, request: Request) -> Response:
         """Returns the freezes, change windows, locks and changes of all projects that you can view."""
         since, until = _parse_time_range(request.query_params)
         agenda_filter = AgendaFilter(project=request.query_params.get("project", ""))
@@ -114,18 +113,8 @@ class CalendarView(BaseApiView):
         )
         return Response(CalendarSerializer(agenda).data)
 
-
-class CalendarFileView(BaseApiView):
-    """``calendar.ics``."""
-
-    @extend_schema(
-        tags=["calendar"],
-        summary="Get the calendar as iCalendar",
-        operation_id="calendar_file",
-        responses={(200, "text/calendar"): OpenApiTypes.STR},
-        extensions={"x-scope": str(Scope.READ)},
-    )
-    def get(self, request: Request) -> HttpResponse:
+    @Get("Get the calendar as iCalendar", response=OpenApiTypes.STR, media_type="text/calendar")
+    def file(self, request: Request) -> HttpResponse:
         """To subscribe from a calendar app, create a personal feed URL on the Calendar page."""
         return HttpResponse(export_ical(self.caller), content_type=ICAL_CONTENT_TYPE)
 

@@ -7,7 +7,7 @@ from django.http import HttpResponse
 from django.utils import timezone
 from django_filters import rest_framework as filters
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema, extend_schema_serializer
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -21,6 +21,7 @@ from catalog.api.strict import (
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post, Put
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import ArtifactVersion, RiskTier, User
 from catalog.models import TokenScope as Scope
@@ -256,53 +257,6 @@ class _CardEndpoint(BaseApiView):
         return user
 
 
-class ModelCardView(_CardEndpoint):
-    """``artifact-versions/{id}/card/``."""
-
-    @api_operation(
-        "model cards", "Get a model card", name="model_cards_read", response=CardSerializer
-    )
-    def get(self, request: Request, pk: int) -> Response:
-        """Includes the current revision and the required fields that are missing."""
-        return self.respond_with_card(pk)
-
-    @api_operation(
-        "model cards",
-        "Save a model card",
-        name="model_cards_save",
-        body=NewRevisionSerializer,
-        response=CardSerializer,
-        scope=Scope.ARTIFACTS,
-    )
-    def put(self, request: Request, pk: int) -> Response:
-        """Requires ``edit_model_card``. Creates a revision unless nothing changed."""
-        version = self.get_version(pk)
-        fields = self.validate_body(NewRevisionSerializer)
-        owner = self.get_owner(fields)
-        save_model_card(version, by=self.caller, **{**fields, "owner": owner})
-        return self.respond_with_card(pk)
-
-    @api_operation(
-        "model cards",
-        "Start or update a model card",
-        name="model_cards_update",
-        body=CardChangeSerializer,
-        response=CardSerializer,
-        scope=Scope.ARTIFACTS,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
-        """Requires ``edit_model_card``.
-
-        A new card starts from the model's previous card, with this version's datasets and metrics.
-        """
-        version = self.get_version(pk)
-        fields = self.validate_body(CardChangeSerializer)
-        if "owner" in fields:
-            fields["owner"] = self.get_owner(fields)
-        update_model_card(version, fields.pop("content", {}), by=self.caller, **fields)
-        return self.respond_with_card(pk)
-
-
 class CardImportView(_CardEndpoint):
     """``artifact-versions/{id}/card/import/``."""
 
@@ -340,19 +294,47 @@ class CardImportView(_CardEndpoint):
         return self.respond_with_card(pk, 201)
 
 
-class CardReviewsView(_CardEndpoint):
-    """``artifact-versions/{id}/card/reviews/``."""
+class ModelCardViewSet(BaseViewSet, _CardEndpoint):
+    """The model card of an artifact version."""
 
-    @api_operation(
-        "model cards",
+    tag = "model cards"
+    required_scope = Scope.ARTIFACTS
+    serializer_class = CardSerializer
+
+    @Get("Get a model card")
+    def read(self, request: Request, pk: int) -> Response:
+        """Includes the current revision and the required fields that are missing."""
+        return self.respond_with_card(pk)
+
+    @Put("Save a model card", body=NewRevisionSerializer)
+    def save(self, request: Request, pk: int) -> Response:
+        """Requires ``edit_model_card``. Creates a revision unless nothing changed."""
+        version = self.get_version(pk)
+        fields = self.validate_body(NewRevisionSerializer)
+        owner = self.get_owner(fields)
+        save_model_card(version, by=self.caller, **{**fields, "owner": owner})
+        return self.respond_with_card(pk)
+
+    @Patch("Start or update a model card", body=CardChangeSerializer)
+    def update(self, request: Request, pk: int) -> Response:
+        """Requires ``edit_model_card``.
+
+        A new card starts from the model's previous card, with this version's datasets and metrics.
+        """
+        version = self.get_version(pk)
+        fields = self.validate_body(CardChangeSerializer)
+        if "owner" in fields:
+            fields["owner"] = self.get_owner(fields)
+        update_model_card(version, fields.pop("content", {}), by=self.caller, **fields)
+        return self.respond_with_card(pk)
+
+    @Post(
         "Review a model card",
-        name="model_cards_review",
         body=NewCardReviewSerializer,
         response=CardReviewSerializer,
         status=201,
-        scope=Scope.ARTIFACTS,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def review(self, request: Request, pk: int) -> Response:
         """Requires ``edit_model_card``.
 
         Authors cannot review their own card. The risk tier sets the next date.
@@ -363,35 +345,18 @@ class CardReviewsView(_CardEndpoint):
         )
         return Response(CardReviewSerializer(review).data, status=201)
 
-
-class CardRevisionsView(_CardEndpoint):
-    """``artifact-versions/{id}/card/revisions/``."""
-
-    queryset = CardRevision.objects.none()
-
-    @api_operation(
-        "model cards",
-        "List the revisions of a model card",
-        name="model_cards_revisions",
-        response=CardRevisionSerializer(many=True),
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("List the revisions of a model card", response=CardRevisionSerializer(many=True))
+    def revisions(self, request: Request, pk: int) -> Response:
         """Returns the revisions as they were saved, newest first."""
         rows = self.get_card(pk).revisions.select_related("owner", "saved_by")
         return self.list_response(rows, CardRevisionSerializer)
 
-
-class CardCycloneDXView(_CardEndpoint):
-    """``artifact-versions/{id}/card.cdx.json``."""
-
-    @extend_schema(
-        tags=["model cards"],
-        summary="Export a model card as CycloneDX 1.7",
-        operation_id="model_cards_cyclonedx",
-        responses={(200, "application/vnd.cyclonedx+json"): OpenApiTypes.OBJECT},
-        extensions={"x-scope": "read"},
+    @Get(
+        "Export a model card as CycloneDX 1.7",
+        response=OpenApiTypes.OBJECT,
+        media_type="application/vnd.cyclonedx+json",
     )
-    def get(self, request: Request, pk: int) -> HttpResponse:
+    def cyclonedx(self, request: Request, pk: int) -> HttpResponse:
         """Returns one machine learning model component with its digest and ``modelCard``.
 
         The export of a revision is byte-identical until the next review, which increments
@@ -399,17 +364,11 @@ class CardCycloneDXView(_CardEndpoint):
         """
         return build_cyclonedx_download(self.get_revision(pk))
 
-
-class CardReadmeView(_CardEndpoint):
-    """``artifact-versions/{id}/card.md``."""
-
-    @extend_schema(
-        tags=["model cards"],
-        summary="Export a model card as a Hugging Face README.md",
-        operation_id="model_cards_readme",
-        responses={(200, "text/markdown"): OpenApiTypes.STR},
-        extensions={"x-scope": "read"},
+    @Get(
+        "Export a model card as a Hugging Face README.md",
+        response=OpenApiTypes.STR,
+        media_type="text/markdown",
     )
-    def get(self, request: Request, pk: int) -> HttpResponse:
+    def readme(self, request: Request, pk: int) -> HttpResponse:
         """Returns front matter with ``model-index`` and the sections of the Hugging Face template."""
         return build_readme_download(self.get_revision(pk))

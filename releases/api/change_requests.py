@@ -13,6 +13,7 @@ from catalog.accounts.reauthentication import get_reauthentication_method
 from catalog.api.authentication import recheck_token
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Project
 from catalog.models import TokenScope as Scope
@@ -54,7 +55,7 @@ from releases.api.verdict import (
 )
 from releases.errors import IllegalTransition
 from releases.forms.change_criteria import ChangeCriteriaForm
-from releases.models import ChangeRequest, Release
+from releases.models import Release
 from releases.states import ChangeRequestState
 
 _SECONDS_PATTERN: Final = re.compile(r"[0-9]{1,4}(\.[0-9]{1,3})?")
@@ -68,10 +69,9 @@ _ID_PATTERN: Final = re.compile(r"[0-9]{1,18}")
 class ChangeRequestEndpoint(BaseApiView):
     """Base class for change request endpoints."""
 
-    queryset = ChangeRequest.objects.none()
     required_scope = Scope.CHANGES
 
-    def read(self, number: int, status: int = 200) -> HttpResponse:
+    def respond_with_request(self, number: int, status: int = 200) -> HttpResponse:
         """Return the change request as a response."""
         return self.raw_json_response(fetch_change_request_json(number, caller=self.caller), status)
 
@@ -89,52 +89,40 @@ class ChangeRequestEndpoint(BaseApiView):
             )
 
 
-class ChangeRequestsView(ChangeRequestEndpoint):
-    """``change-requests/``."""
+class ChangeRequestListViewSet(BaseViewSet, ChangeRequestEndpoint):
+    """The lists of change requests, and the submission of a new one."""
 
+    tag = "change requests"
+    required_scope = Scope.CHANGES
+    serializer_class = ChangeRequestSummarySerializer
     filterset_class = ChangeRequestFilter
     filter_form_class = ChangeCriteriaForm
 
-    @api_operation(
-        "change requests",
-        "List change requests across projects",
-        name="change_requests_list",
-        response=ChangeRequestSummarySerializer(many=True),
-    )
-    def get(self, request: Request) -> HttpResponse:
+    @Get("List change requests across projects")
+    def list(self, request: Request) -> HttpResponse:
         """Sorted newest first. The ``state`` parameter can be repeated."""
         return self.raw_list_response(build_change_request_query(request.query_params, self.caller))
 
-
-class ProjectChangeRequestsView(ChangeRequestEndpoint):
-    """``projects/{slug}/change-requests/``."""
-
-    filterset_class = ChangeRequestFilter
-    filter_form_class = ChangeCriteriaForm
-
-    @api_operation(
-        "change requests",
+    @Get(
         "List the change requests of a project",
         name="project_change_requests_list",
         response=ChangeRequestSummarySerializer(many=True),
     )
-    def get(self, request: Request, slug: str) -> HttpResponse:
+    def list_for_project(self, request: Request, slug: str) -> HttpResponse:
         """Sorted newest first. The ``state`` parameter can be repeated."""
         project = self.get_project(slug)
         return self.raw_list_response(
             build_change_request_query(request.query_params, self.caller, project=project)
         )
 
-    @api_operation(
-        "change requests",
+    @Post(
         "Submit a change request",
         name="change_requests_open",
         body=NewChangeRequestSerializer,
         response=ChangeRequestSerializer,
         status=201,
-        scope=Scope.CHANGES,
     )
-    def post(self, request: Request, slug: str) -> HttpResponse:
+    def create(self, request: Request, slug: str) -> HttpResponse:
         """Requires ``submit_change`` in the environment. Gates are evaluated before the response is sent.
 
         If reading a model's latest metrics takes more than five seconds, the state is ``checking``.
@@ -153,40 +141,26 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
         change_request = action(release, **fields, by=self.caller)
         if change_request.state == ChangeRequestState.CHECKING and change_request.blocking:
             wait_while_checking(change_request.number, caller=self.caller)
-        response = self.read(change_request.number, status=201)
+        response = self.respond_with_request(change_request.number, status=201)
         verdict = f"/api/v1/change-requests/{change_request.number}/verdict/"
         response["Location"] = build_public_url(request, verdict)
         return response
 
 
-class ChangeRequestView(ChangeRequestEndpoint):
-    """``change-requests/{number}/``."""
+class ChangeRequestViewSet(BaseViewSet, ChangeRequestEndpoint):
+    """One change request, and the decisions on it."""
 
-    @api_operation(
-        "change requests",
-        "Get a change request",
-        name="change_requests_read",
-        response=ChangeRequestSerializer,
-    )
-    def get(self, request: Request, number: int) -> HttpResponse:
+    tag = "change requests"
+    required_scope = Scope.CHANGES
+    serializer_class = ChangeRequestSerializer
+
+    @Get("Get a change request")
+    def read(self, request: Request, number: int) -> HttpResponse:
         """Accepts the number as ``12`` or ``CR-12``. Send the returned ``statement_digest`` to approve."""
-        return self.read(number)
+        return self.respond_with_request(number)
 
-
-class ApproveView(ChangeRequestEndpoint):
-    """``change-requests/{number}/approve/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "change requests",
-        "Approve a change request",
-        name="change_requests_approve",
-        body=DecisionSerializer,
-        response=ChangeRequestSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, number: int) -> HttpResponse:
+    @Post("Approve a change request", body=DecisionSerializer, scope=Scope.APPROVE)
+    def approve(self, request: Request, number: int) -> HttpResponse:
         """Requires a role named in an approval rule. You cannot approve your own change.
 
         Call it again to accept a serious risk that arrived after your approval.
@@ -202,23 +176,10 @@ class ApproveView(ChangeRequestEndpoint):
             if not wait_while_checking(number, caller=self.caller):
                 raise
             approve(number, **decision, by=self.caller)
-        return self.read(number)
+        return self.respond_with_request(number)
 
-
-class ConfirmView(ChangeRequestEndpoint):
-    """``change-requests/{number}/confirm/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "change requests",
-        "Endorse a change request",
-        name="change_requests_confirm",
-        body=ConfirmationSerializer,
-        response=ChangeRequestSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, number: int) -> HttpResponse:
+    @Post("Endorse a change request", body=ConfirmationSerializer, scope=Scope.APPROVE)
+    def confirm(self, request: Request, number: int) -> HttpResponse:
         """For the requesters and registrars in a rule's `can_confirm`. Someone else must still approve.
 
         A confirmation covers other people's commits, and is the second person for an unknown author.
@@ -228,108 +189,49 @@ class ConfirmView(ChangeRequestEndpoint):
         endorse_change(
             number, **fields, reauthentication=get_reauthentication_method(request), by=self.caller
         )
-        return self.read(number)
+        return self.respond_with_request(number)
 
-
-class RejectView(ChangeRequestEndpoint):
-    """``change-requests/{number}/reject/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "change requests",
-        "Reject a change request",
-        name="change_requests_reject",
-        body=RejectionSerializer,
-        response=ChangeRequestSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, number: int) -> HttpResponse:
+    @Post("Reject a change request", body=RejectionSerializer, scope=Scope.APPROVE)
+    def reject(self, request: Request, number: int) -> HttpResponse:
         """A single rejection is final. The comment must give the reason."""
         self.ensure_visible(number)
         reject(number, **self.validate_body(RejectionSerializer), by=self.caller)
-        return self.read(number)
+        return self.respond_with_request(number)
 
-
-class WithdrawView(ChangeRequestEndpoint):
-    """``change-requests/{number}/withdraw/``."""
-
-    @api_operation(
-        "change requests",
-        "Withdraw a change request",
-        name="change_requests_withdraw",
-        body=WithdrawalSerializer,
-        response=ChangeRequestSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, number: int) -> HttpResponse:
+    @Post("Withdraw a change request", body=WithdrawalSerializer)
+    def withdraw(self, request: Request, number: int) -> HttpResponse:
         """Allowed for the requester and users who can stop deployments, until the deployment starts."""
         self.ensure_visible(number)
         comment = self.validate_body(WithdrawalSerializer).get("comment", "")
         withdraw(number, comment=comment, by=self.caller)
-        return self.read(number)
+        return self.respond_with_request(number)
 
-
-class RescheduleView(ChangeRequestEndpoint):
-    """``change-requests/{number}/reschedule/``."""
-
-    @api_operation(
-        "change requests",
-        "Reschedule a change request",
-        name="change_requests_reschedule",
-        body=RescheduleSerializer,
-        response=ChangeRequestSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, number: int) -> HttpResponse:
+    @Post("Reschedule a change request", body=RescheduleSerializer)
+    def reschedule(self, request: Request, number: int) -> HttpResponse:
         """Requires ``submit_change``, and ``deploy_to_environment`` unless you are the requester.
 
         The start time is part of the approval statement, so a new time invalidates the approvals.
         """
         self.ensure_visible(number)
         reschedule(number, **self.validate_body(RescheduleSerializer), by=self.caller)
-        return self.read(number)
+        return self.respond_with_request(number)
 
-
-class ReviewView(ChangeRequestEndpoint):
-    """``change-requests/{number}/review/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "change requests",
-        "Review an emergency change",
-        name="change_requests_review",
-        body=ReviewSerializer,
-        response=ChangeRequestSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, number: int) -> HttpResponse:
+    @Post("Review an emergency change", body=ReviewSerializer, scope=Scope.APPROVE)
+    def review(self, request: Request, number: int) -> HttpResponse:
         """Available after the change ends, to the environment's approvers who were not involved in it."""
         self.ensure_visible(number)
         review_emergency(number, **self.validate_body(ReviewSerializer), by=self.caller)
-        return self.read(number)
+        return self.respond_with_request(number)
 
-
-class OverrideView(ChangeRequestEndpoint):
-    """``change-requests/{number}/override/``."""
-
-    @api_operation(
-        "change requests",
-        "Override freezes, change windows and locks",
-        name="change_requests_override",
-        body=OverrideSerializer,
-        response=ChangeRequestSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, number: int) -> HttpResponse:
+    @Post("Override freezes, change windows and locks", body=OverrideSerializer)
+    def override(self, request: Request, number: int) -> HttpResponse:
         """Overrides only the freezes, closed change windows and lock that block the request now.
 
         Requires permission to manage those restrictions. The reason is shown to all approvers.
         """
         self.ensure_visible(number)
         override_restrictions(number, **self.validate_body(OverrideSerializer), by=self.caller)
-        return self.read(number)
+        return self.respond_with_request(number)
 
 
 class VerdictView(ChangeRequestEndpoint):

@@ -3,7 +3,7 @@
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.openapi import api_operation
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post
 from catalog.models import TokenScope as Scope
 from releases.api.periods import (
     NewPeriodSerializer,
@@ -22,84 +22,45 @@ class NewChangeWindowSerializer(NewPeriodSerializer):
     """A change window to create. ``recurrence`` is an RRULE, such as ``FREQ=WEEKLY;BYDAY=TU,TH``."""
 
 
-class ChangeWindowsView(PeriodEndpoint):
-    """``change-windows/``."""
+class ChangeWindowViewSet(BaseViewSet, PeriodEndpoint):
+    """Change windows."""
 
+    tag = "calendar"
+    operation_prefix = "change_windows"
+    required_scope = Scope.CHANGES
+    serializer_class = ChangeWindowSerializer
     kind = PeriodKind.WINDOW
-    response_serializer = ChangeWindowSerializer
     request_serializer = NewChangeWindowSerializer
 
-    @api_operation(
-        "calendar",
-        "List change windows",
-        name="change_windows_list",
-        response=ChangeWindowSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List change windows")
+    def list(self, request: Request) -> Response:
         """Covers the projects you can view, newest first. Use ``standing=true`` to omit removed windows."""
-        return self.list_response(self.get_visible_periods(), self.response_serializer)
+        return self.list_response(self.get_visible_periods(), ChangeWindowSerializer)
 
-    @api_operation(
-        "calendar",
+    @Post(
         "Create a change window",
         name="change_windows_set",
         body=NewChangeWindowSerializer,
-        response=ChangeWindowSerializer,
         status=201,
-        scope=Scope.CHANGES,
     )
-    def post(self, request: Request) -> Response:
+    def create(self, request: Request) -> Response:
         """Planned changes in its scope then start only in a window.
 
         Requires the same permission as a freeze.
         """
         return self.handle_create()
 
-
-class ChangeWindowView(PeriodEndpoint):
-    """``change-windows/{id}/``."""
-
-    kind = PeriodKind.WINDOW
-    response_serializer = ChangeWindowSerializer
-    request_serializer = NewChangeWindowSerializer
-
-    @api_operation(
-        "calendar",
-        "Get a change window",
-        name="change_windows_read",
-        response=ChangeWindowSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a change window")
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the change window and its reason."""
-        return Response(self.response_serializer(self.get_period(pk)).data)
+        return Response(ChangeWindowSerializer(self.get_period(pk)).data)
 
-    @api_operation(
-        "calendar",
-        "Update a change window",
-        name="change_windows_change",
-        body=NewChangeWindowSerializer,
-        response=ChangeWindowSerializer,
-        scope=Scope.CHANGES,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
+    @Patch("Update a change window", body=NewChangeWindowSerializer)
+    def change(self, request: Request, pk: int) -> Response:
         """Omitted fields keep their values. Requires the same permission as creating the window."""
         return self.handle_update(pk)
 
-
-class RemoveChangeWindowView(PeriodEndpoint):
-    """``change-windows/{id}/lift/``."""
-
-    kind = PeriodKind.WINDOW
-    response_serializer = ChangeWindowSerializer
-
-    @api_operation(
-        "calendar",
-        "Remove a change window",
-        name="change_windows_lift",
-        body=RemovePeriodSerializer,
-        response=ChangeWindowSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Remove a change window", name="change_windows_lift", body=RemovePeriodSerializer)
+    def remove(self, request: Request, pk: int) -> Response:
         """Removal is permanent. An environment without change windows accepts changes at any time."""
         return self.handle_remove(pk)

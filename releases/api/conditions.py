@@ -5,8 +5,8 @@ from django_filters import rest_framework as filters
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from releases.actions.close_condition import close_condition
 from releases.api.condition_serializers import ConditionSerializer, ResolutionSerializer
@@ -31,38 +31,22 @@ class ConditionFilter(filters.FilterSet):
         return rows.open() if value == "open" else rows.overdue(timezone.now())
 
 
-class ConditionsView(BaseApiView):
-    """``conditions/``."""
+class ConditionViewSet(BaseViewSet):
+    """Conditions, and their closure."""
 
-    queryset = Condition.objects.none()
+    tag = "validations"
+    operation_prefix = "conditions"
+    serializer_class = ConditionSerializer
     filterset_class = ConditionFilter
 
-    @api_operation(
-        "validations",
-        "List conditions",
-        name="conditions_list",
-        response=ConditionSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List conditions")
+    def list(self, request: Request) -> Response:
         """Returns the conditions of validations and approvals, newest first."""
         rows = Condition.objects.visible_to(self.caller).for_display().order_by("-id")
         return self.list_response(rows, ConditionSerializer)
 
-
-class CloseConditionView(BaseApiView):
-    """``conditions/{id}/close/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "validations",
-        "Close a condition",
-        name="conditions_close",
-        body=ResolutionSerializer,
-        response=ConditionSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Close a condition", body=ResolutionSerializer, scope=Scope.APPROVE)
+    def close(self, request: Request, pk: int) -> Response:
         """Allowed for a validator of the model, or an uninvolved approver in the environment."""
         visible = Condition.objects.visible_to(self.caller)
         condition = get_or_not_found(visible.filter(pk=pk), f"no condition {pk}")

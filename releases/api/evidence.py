@@ -6,7 +6,7 @@ from django.db.models import QuerySet
 from django.http import FileResponse, HttpResponse, HttpResponseNotModified
 from django_filters import rest_framework as filters
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema, extend_schema_field
+from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -15,6 +15,7 @@ from catalog.access.visible_project import find_visible_project
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get
 from catalog.errors import NotFound
 from catalog.models import ArtifactVersion
 from catalog.models import TokenScope as Scope
@@ -344,11 +345,14 @@ class ReleaseEvidenceView(EvidenceEndpoint):
         return get_or_not_found(visible.filter(pk=pk), f"no release {pk}")
 
 
-class EvidenceView(BaseApiView):
-    """``evidence/{id}/``."""
+class EvidenceViewSet(BaseViewSet):
+    """One uploaded report."""
 
-    @api_operation("evidence", "Get a report", name="evidence_read", response=EvidenceSerializer)
-    def get(self, request: Request, pk: int) -> Response:
+    tag = "evidence"
+    serializer_class = EvidenceSerializer
+
+    @Get("Get a report")
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the report's metadata and parsed facts."""
         visible = (
             Evidence.objects.visible_to(self.caller).with_replaced().select_related("added_by")
@@ -357,18 +361,8 @@ class EvidenceView(BaseApiView):
             EvidenceSerializer(get_or_not_found(visible.filter(pk=pk), f"no evidence {pk}")).data
         )
 
-
-class RawEvidenceView(BaseApiView):
-    """``evidence/{id}/raw/``."""
-
-    @extend_schema(
-        tags=["evidence"],
-        summary="Download a report",
-        operation_id="evidence_download",
-        responses={(200, "application/octet-stream"): OpenApiTypes.BINARY},
-        extensions={"x-scope": "read"},
-    )
-    def get(self, request: Request, pk: int) -> HttpResponse | FileResponse:
+    @Get("Download a report", response=OpenApiTypes.BINARY, media_type="application/octet-stream")
+    def download(self, request: Request, pk: int) -> HttpResponse | FileResponse:
         """Returns the original upload. The ETag is its SHA-256 hash."""
         visible = Evidence.objects.visible_to(self.caller)
         evidence = get_or_not_found(visible.filter(pk=pk), f"no evidence {pk}")

@@ -6,13 +6,10 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from releases.actions.save_evidence_kind import save_evidence_kind
 from releases.evidence.custom_kinds import get_all_kinds, get_custom_kinds
-from releases.models import CustomKind
 
 
 class KindSerializer(serializers.Serializer[Any]):
@@ -40,34 +37,22 @@ class NewKindSerializer(StrictSerializer):
     )
 
 
-class EvidenceKindsView(BaseApiView):
-    """``evidence-kinds/``."""
+class EvidenceKindViewSet(BaseViewSet):
+    """The kinds of evidence."""
 
-    queryset = CustomKind.objects.none()
+    tag = "evidence"
+    operation_prefix = "evidence_kinds"
+    serializer_class = KindSerializer
     pagination_class = None
     filter_backends = []
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "evidence",
-        "List evidence kinds",
-        name="evidence_kinds_list",
-        response=KindSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List evidence kinds")
+    def list(self, request: Request) -> Response:
         """Returns built-in and custom kinds with the facts that gates can use."""
         return Response(KindSerializer(get_all_kinds(), many=True).data)
 
-    @api_operation(
-        "evidence",
-        "Create or update a custom evidence kind",
-        name="evidence_kinds_save",
-        body=NewKindSerializer,
-        response=KindSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create or update a custom evidence kind", body=NewKindSerializer, status=201)
+    def save(self, request: Request) -> Response:
         """Requires ``edit_policies``. The definition is tested on the examples and saved as a new version."""
         custom_kind = save_evidence_kind(**self.validate_body(NewKindSerializer), by=self.caller)
         saved = next(parser for parser in get_custom_kinds() if parser.kind == custom_kind.name)

@@ -4,8 +4,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictChoiceField
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post
 from catalog.models import TokenScope as Scope
 from releases.api.periods import (
     NewPeriodSerializer,
@@ -36,73 +36,37 @@ class NewFreezeSerializer(NewPeriodSerializer):
     under_way = StrictChoiceField(InProgressAction.choices, required=False)
 
 
-class FreezesView(PeriodEndpoint):
-    """``freezes/``."""
+class FreezeViewSet(BaseViewSet, PeriodEndpoint):
+    """Freezes."""
 
+    tag = "calendar"
+    operation_prefix = "freezes"
+    required_scope = Scope.CHANGES
+    serializer_class = FreezeSerializer
     kind = PeriodKind.FREEZE
-    response_serializer = FreezeSerializer
     request_serializer = NewFreezeSerializer
 
-    @api_operation(
-        "calendar", "List freezes", name="freezes_list", response=FreezeSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List freezes")
+    def list(self, request: Request) -> Response:
         """Covers the projects you can view, newest first. Use ``standing=true`` to omit removed freezes."""
-        return self.list_response(self.get_visible_periods(), self.response_serializer)
+        return self.list_response(self.get_visible_periods(), FreezeSerializer)
 
-    @api_operation(
-        "calendar",
-        "Create a freeze",
-        name="freezes_set",
-        body=NewFreezeSerializer,
-        response=FreezeSerializer,
-        status=201,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a freeze", name="freezes_set", body=NewFreezeSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires ``manage_calendar`` in each project, or ``manage_whole_calendar`` if none are given."""
         return self.handle_create()
 
-
-class FreezeView(PeriodEndpoint):
-    """``freezes/{id}/``."""
-
-    kind = PeriodKind.FREEZE
-    response_serializer = FreezeSerializer
-    request_serializer = NewFreezeSerializer
-
-    @api_operation("calendar", "Get a freeze", name="freezes_read", response=FreezeSerializer)
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a freeze")
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the freeze and its reason."""
-        return Response(self.response_serializer(self.get_period(pk)).data)
+        return Response(FreezeSerializer(self.get_period(pk)).data)
 
-    @api_operation(
-        "calendar",
-        "Update a freeze",
-        name="freezes_change",
-        body=NewFreezeSerializer,
-        response=FreezeSerializer,
-        scope=Scope.CHANGES,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
+    @Patch("Update a freeze", body=NewFreezeSerializer)
+    def change(self, request: Request, pk: int) -> Response:
         """Omitted fields keep their values. Requires the same permission as creating the freeze."""
         return self.handle_update(pk)
 
-
-class RemoveFreezeView(PeriodEndpoint):
-    """``freezes/{id}/lift/``."""
-
-    kind = PeriodKind.FREEZE
-    response_serializer = FreezeSerializer
-
-    @api_operation(
-        "calendar",
-        "Remove a freeze",
-        name="freezes_lift",
-        body=RemovePeriodSerializer,
-        response=FreezeSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Remove a freeze", name="freezes_lift", body=RemovePeriodSerializer)
+    def remove(self, request: Request, pk: int) -> Response:
         """Removal is permanent. Changes that were waiting for the freeze continue."""
         return self.handle_remove(pk)

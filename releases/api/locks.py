@@ -6,9 +6,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Post
 from catalog.models import TokenScope as Scope
 from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
@@ -38,20 +37,15 @@ class UnlockSerializer(StrictSerializer):
     reason = StrictCharField(max_length=2000, required=False, allow_blank=True)
 
 
-class LockView(BaseApiView):
-    """``projects/{slug}/environments/{name}/lock/``."""
+class LockViewSet(BaseViewSet):
+    """The lock of an environment."""
 
+    tag = "environments"
     required_scope = Scope.CHANGES
+    serializer_class = LockSerializer
 
-    @api_operation(
-        "environments",
-        "Lock an environment",
-        name="environments_lock",
-        body=NewLockSerializer,
-        response=LockSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, slug: str, name: str) -> Response:
+    @Post("Lock an environment", body=NewLockSerializer)
+    def lock(self, request: Request, slug: str, name: str) -> Response:
         """No deployments start until the environment is unlocked. Requires ``handle_incidents``."""
         environment = self.get_environment(slug, name)
         lock = lock_environment(
@@ -59,21 +53,8 @@ class LockView(BaseApiView):
         )
         return Response(LockSerializer(lock).data)
 
-
-class UnlockView(BaseApiView):
-    """``projects/{slug}/environments/{name}/unlock/``."""
-
-    required_scope = Scope.CHANGES
-
-    @api_operation(
-        "environments",
-        "Unlock an environment",
-        name="environments_unlock",
-        body=UnlockSerializer,
-        response=LockSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, slug: str, name: str) -> Response:
+    @Post("Unlock an environment", body=UnlockSerializer)
+    def unlock(self, request: Request, slug: str, name: str) -> Response:
         """Removes the lock, regardless of who created it, and returns the removed lock."""
         environment = self.get_environment(slug, name)
         lock = unlock_environment(

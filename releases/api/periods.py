@@ -83,11 +83,10 @@ class PeriodFilter(filters.FilterSet):
 class PeriodEndpoint(BaseApiView):
     """Base class for freeze and change window endpoints."""
 
-    queryset = Period.objects.none()
     filterset_class = PeriodFilter
     required_scope = Scope.CHANGES
     kind: ClassVar[PeriodKind]
-    response_serializer: ClassVar[type[PeriodSerializer]]
+    serializer_class: type[PeriodSerializer]
     request_serializer: ClassVar[type[NewPeriodSerializer]]
 
     def get_visible_periods(self) -> Any:
@@ -100,7 +99,7 @@ class PeriodEndpoint(BaseApiView):
         return period
 
     def respond_with_period(self, period: Period, status: int = 200) -> Response:
-        return Response(self.response_serializer(self.get_period(period.pk)).data, status=status)
+        return Response(self.serializer_class(self.get_period(period.pk)).data, status=status)
 
     def handle_create(self) -> Response:
         fields = self._resolve_projects(self.validate_body(self.request_serializer))

@@ -9,11 +9,10 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post, Put
 from catalog.errors import InvalidInput, NotFound
-from catalog.models import TokenScope as Scope
 from catalog.models import User
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
@@ -108,77 +107,51 @@ class PolicyVersionFilter(filters.FilterSet):
         fields = ["state", "digest"]
 
 
-class PoliciesView(BaseApiView):
-    """``policies/``."""
+class PolicyViewSet(BaseViewSet):
+    """Policies, without their documents."""
 
-    queryset = Policy.objects.none()
+    tag = "policies"
+    serializer_class = PolicySerializer
     filterset_class = PolicyFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "policies", "List policies", name="policies_list", response=PolicySerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List policies")
+    def list(self, request: Request) -> Response:
         """Lists the shared policies, and those of the projects that the user can view."""
         return self.list_response(
             Policy.objects.visible_to(self.caller).select_related("created_by", "project"),
             PolicySerializer,
         )
 
-    @api_operation(
-        "policies",
-        "Create a policy",
-        name="policies_create",
-        body=NewPolicySerializer,
-        response=PolicySerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a policy", body=NewPolicySerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires the global permission ``edit_policies``."""
         policy = create_policy(**self.validate_body(NewPolicySerializer), by=self.caller)
         return Response(PolicySerializer(policy).data, status=201)
 
-
-class PolicyView(BaseApiView):
-    """``policies/{name}/``."""
-
-    @api_operation("policies", "Get a policy", name="policies_read", response=PolicySerializer)
-    def get(self, request: Request, name: str) -> Response:
+    @Get("Get a policy")
+    def read(self, request: Request, name: str) -> Response:
         """Returns the policy's metadata. The documents belong to its versions."""
         return Response(PolicySerializer(_get_policy(name, self.caller)).data)
 
 
-class PolicyVersionsView(BaseApiView):
-    """``policies/{name}/versions/``."""
+class PolicyVersionViewSet(BaseViewSet):
+    """The versions of a policy."""
 
-    queryset = PolicyVersion.objects.none()
+    tag = "policies"
+    operation_prefix = "policy_versions"
+    serializer_class = PolicyVersionSerializer
     filterset_class = PolicyVersionFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "policies",
-        "List the versions of a policy",
-        name="policy_versions_list",
-        response=PolicyVersionSummarySerializer(many=True),
-    )
-    def get(self, request: Request, name: str) -> Response:
+    @Get("List the versions of a policy", response=PolicyVersionSummarySerializer(many=True))
+    def list(self, request: Request, name: str) -> Response:
         """Sorted newest first. Documents are omitted."""
         rows = _get_policy(name, self.caller).versions.select_related(
             "policy", "created_by", "published_by"
         )
         return self.list_response(rows.defer("document"), PolicyVersionSummarySerializer)
 
-    @api_operation(
-        "policies",
-        "Save a document as the draft of the next version",
-        name="policy_versions_save",
-        body=OpenApiTypes.OBJECT,
-        response=PolicyVersionSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, name: str) -> Response:
+    @Post("Save a document as the draft of the next version", body=OpenApiTypes.OBJECT, status=201)
+    def save(self, request: Request, name: str) -> Response:
         """Requires ``edit_policies``, or ``activate_policy`` for a project's own policy.
 
         Send the document or ``{"document": …}``. Replaces any existing draft.
@@ -189,51 +162,27 @@ class PolicyVersionsView(BaseApiView):
         )
         return Response(_serialize_version(version, self.caller), status=201)
 
-
-class PolicyVersionView(BaseApiView):
-    """``policies/{name}/versions/{number}/``."""
-
-    @api_operation(
-        "policies",
-        "Get a policy version",
-        name="policy_versions_read",
-        response=PolicyVersionSerializer,
-    )
-    def get(self, request: Request, name: str, number: int) -> Response:
+    @Get("Get a policy version")
+    def read(self, request: Request, name: str, number: int) -> Response:
         """Includes the policy document."""
         return Response(_serialize_version(_get_version(name, number, self.caller), self.caller))
 
-
-class PublishPolicyView(BaseApiView):
-    """``policies/{name}/versions/{number}/publish/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "policies",
-        "Publish a policy version",
-        name="policy_versions_publish",
-        response=PolicyVersionSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, name: str, number: int) -> Response:
+    @Post("Publish a policy version")
+    def publish(self, request: Request, name: str, number: int) -> Response:
         """Requires the same permission as saving. Makes the version immutable but does not activate it."""
         version = publish_policy(_get_version(name, number, self.caller), by=self.caller)
         return Response(_serialize_version(version, self.caller))
 
 
-class EnvironmentPolicyView(BaseApiView):
-    """``projects/{slug}/environments/{name}/policy/``."""
+class EnvironmentPolicyViewSet(BaseViewSet):
+    """The active policy of an environment."""
 
-    required_scope = Scope.ADMIN
+    tag = "policies"
+    operation_prefix = "environment_policy"
+    serializer_class = ActivationSerializer
 
-    @api_operation(
-        "policies",
-        "Get an environment's active policy",
-        name="environment_policy_read",
-        response=ActivationSerializer,
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("Get an environment's active policy")
+    def read(self, request: Request, slug: str, name: str) -> Response:
         """Returns 404 if no policy is active."""
         environment = self.get_environment(slug, name)
         rows = PolicyActivation.objects.filter(environment=environment, ended_at=None)
@@ -244,15 +193,12 @@ class EnvironmentPolicyView(BaseApiView):
             raise NotFound(f"No policy is active in {slug}/{name}.")
         return Response(ActivationSerializer(activation).data)
 
-    @api_operation(
-        "policies",
+    @Put(
         "Activate a policy version in an environment",
-        name="environment_policy_activate",
         body=PolicyReferenceSerializer,
         response=NewActivationSerializer,
-        scope=Scope.ADMIN,
     )
-    def put(self, request: Request, slug: str, name: str) -> Response:
+    def activate(self, request: Request, slug: str, name: str) -> Response:
         """Requires ``activate_policy`` in the environment. Open change requests are re-evaluated."""
         environment = self.get_environment(slug, name)
         params = self.validate_body(PolicyReferenceSerializer)

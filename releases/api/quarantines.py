@@ -9,8 +9,8 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import ArtifactVersion, Bar, QuarantineKind
 from catalog.models import TokenScope as Scope
 from releases.actions.add_quarantine import add_quarantine
@@ -69,28 +69,23 @@ class QuarantineFilter(filters.FilterSet):
     standing = filters.BooleanFilter("lifted_at", lookup_expr="isnull")
 
 
-class QuarantinesView(BaseApiView):
-    """``bars/``."""
+class QuarantineViewSet(BaseViewSet):
+    """Quarantines of releases and artifact versions."""
 
-    queryset = Bar.objects.none()
+    tag = "bars"
+    serializer_class = QuarantineSerializer
     filterset_class = QuarantineFilter
 
-    @api_operation(
-        "bars", "List quarantines", name="bars_list", response=QuarantineSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List quarantines")
+    def list(self, request: Request) -> Response:
         """Covers the projects you can view, newest first.
 
         Use ``standing=true`` to omit removed quarantines.
         """
         return self.list_response(_get_visible_quarantines(self), QuarantineSerializer)
 
-
-class QuarantineView(BaseApiView):
-    """``bars/{id}/``."""
-
-    @api_operation("bars", "Get a quarantine", name="bars_read", response=QuarantineSerializer)
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a quarantine")
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the quarantine and its reason."""
         return Response(
             QuarantineSerializer(
@@ -100,21 +95,13 @@ class QuarantineView(BaseApiView):
             ).data
         )
 
-
-class RemoveQuarantineView(BaseApiView):
-    """``bars/{id}/lift/``."""
-
-    required_scope = Scope.RELEASES
-
-    @api_operation(
-        "bars",
+    @Post(
         "Remove a quarantine",
         name="bars_lift",
         body=RemoveQuarantineSerializer,
-        response=QuarantineSerializer,
         scope=Scope.RELEASES,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def remove(self, request: Request, pk: int) -> Response:
         """Requires ``bar_content`` in the quarantine's project. Earlier approvals must be given again."""
         quarantine = get_or_not_found(
             _get_visible_quarantines(self).filter(pk=pk), f"no quarantine {pk}"
@@ -124,22 +111,14 @@ class RemoveQuarantineView(BaseApiView):
         )
         return Response(_serialize(self, removed))
 
-
-class QuarantineReleaseView(BaseApiView):
-    """``releases/{id}/bar/``."""
-
-    required_scope = Scope.RELEASES
-
-    @api_operation(
-        "bars",
+    @Post(
         "Quarantine a release",
         name="releases_bar",
         body=NewQuarantineSerializer,
-        response=QuarantineSerializer,
         status=201,
         scope=Scope.RELEASES,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def add_for_release(self, request: Request, pk: int) -> Response:
         """Requires ``add_quarantine`` in the project.
 
         Stops change requests for the same content under any name.
@@ -151,22 +130,14 @@ class QuarantineReleaseView(BaseApiView):
         )
         return Response(_serialize(self, quarantine), status=201)
 
-
-class QuarantineVersionView(BaseApiView):
-    """``artifact-versions/{id}/bar/``."""
-
-    required_scope = Scope.RELEASES
-
-    @api_operation(
-        "bars",
+    @Post(
         "Quarantine an artifact version",
         name="artifact_versions_bar",
         body=NewQuarantineSerializer,
-        response=QuarantineSerializer,
         status=201,
         scope=Scope.RELEASES,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def add_for_version(self, request: Request, pk: int) -> Response:
         """Requires ``add_quarantine`` in the project. Applies to every release with the same digest."""
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
             "artifact__project"

@@ -10,7 +10,7 @@ from catalog.api.artifact_versions import get_visible_version
 from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
-from catalog.models import OciRegistry
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from catalog.models import TokenScope as Scope
 from releases.actions.import_attachments import import_attachments
 from releases.actions.remove_oci_registry import remove_oci_registry
@@ -56,54 +56,34 @@ class AttachmentImportSerializer(serializers.Serializer[Any]):
     attachments = ImportedAttachmentSerializer(many=True)
 
 
-class OciRegistriesView(BaseApiView):
-    """``projects/{slug}/oci-registries/``."""
+class OciRegistryViewSet(BaseViewSet):
+    """The OCI registries of a project."""
 
-    queryset = OciRegistry.objects.none()
-    required_scope = Scope.ADMIN
+    tag = "projects"
+    operation_prefix = "oci_registries"
+    serializer_class = OciRegistrySerializer
 
-    @api_operation(
-        "projects",
-        "List a project's OCI registries",
-        name="oci_registries_list",
-        response=OciRegistrySerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's OCI registries")
+    def list(self, request: Request, slug: str) -> Response:
         """Gatehouse resolves tags and checks images only in these registries."""
         registries = self.get_project(slug).oci_registries.active()
         return self.list_response(registries, OciRegistrySerializer)
 
-    @api_operation(
-        "projects",
+    @Post(
         "Add or update an OCI registry",
-        name="oci_registries_set",
         body=NewOciRegistrySerializer,
-        response=OciRegistrySerializer,
         status=201,
         other_statuses={200: "The project already had this host. Its credentials were replaced."},
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def set(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
         registry, is_new = set_oci_registry(
             self.get_project(slug), **self.validate_body(NewOciRegistrySerializer), by=self.caller
         )
         return Response(OciRegistrySerializer(registry).data, status=201 if is_new else 200)
 
-
-class OciRegistryView(BaseApiView):
-    """``projects/{slug}/oci-registries/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "projects",
-        "Remove an OCI registry",
-        name="oci_registries_remove",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, slug: str, pk: int) -> Response:
+    @Delete("Remove an OCI registry", status=204)
+    def remove(self, request: Request, slug: str, pk: int) -> Response:
         """Requires ``manage_project``."""
         remove_oci_registry(self.get_project(slug), pk, by=self.caller)
         return Response(status=204)

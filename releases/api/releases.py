@@ -9,10 +9,10 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import ArtifactVersion
 from catalog.models import TokenScope as Scope
 from catalog.models.quarantine import build_quarantines_sql
@@ -119,38 +119,31 @@ _LIST_QUERY: Final = JsonListQuery(
 )
 
 
-class ReleasesView(BaseApiView):
-    """``projects/{slug}/releases/``."""
+class ReleaseViewSet(BaseViewSet):
+    """Releases."""
 
-    queryset = Release.objects.none()
+    tag = "releases"
+    serializer_class = ReleaseSerializer
     filterset_class = ReleaseFilter
-    required_scope = Scope.RELEASES
 
-    @api_operation(
-        "releases",
-        "List the releases of a project",
-        name="releases_list",
-        response=ReleaseSummarySerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> HttpResponse:
+    @Get("List the releases of a project", response=ReleaseSummarySerializer(many=True))
+    def list(self, request: Request, slug: str) -> HttpResponse:
         """Sorted newest first."""
         project = self.get_project(slug)
         values = {**clean_filters(ReleaseFilter, request.query_params), "of": project.pk}
         return self.raw_list_response(_LIST_QUERY.build_fetcher([], values))
 
-    @api_operation(
-        "releases",
+    @Post(
         "Create a release",
         name="releases_seal",
         body=NewReleaseSerializer,
-        response=ReleaseSerializer,
         status=201,
         other_statuses={
             200: "A release with this version and content already exists. Nothing changed."
         },
         scope=Scope.RELEASES,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def create(self, request: Request, slug: str) -> Response:
         """Requires ``seal_release`` in the project.
 
         Returns 409 if the version exists with different content.
@@ -161,33 +154,21 @@ class ReleasesView(BaseApiView):
         )
         return Response(_serialize_release(release.pk), status=201 if release.is_new else 200)
 
-
-class ReleaseView(BaseApiView):
-    """``releases/{id}/``."""
-
-    @api_operation("releases", "Get a release", name="releases_read", response=ReleaseSerializer)
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a release")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the release's artifact versions."""
         get_or_not_found(Release.objects.visible_to(self.caller).filter(pk=pk), f"no release {pk}")
         return Response(_serialize_release(pk))
 
-
-class VersionReleaseView(BaseApiView):
-    """``artifact-versions/{id}/release/``."""
-
-    required_scope = Scope.RELEASES
-
-    @api_operation(
-        "releases",
+    @Post(
         "Release one artifact version",
         name="artifact_versions_release",
         body=NewVersionReleaseSerializer,
-        response=ReleaseSerializer,
         status=201,
         other_statuses={200: "A release with only this version already exists. Nothing changed."},
         scope=Scope.RELEASES,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def create_from_version(self, request: Request, pk: int) -> Response:
         """Requires ``seal_release``. A new release is named like ``credit-risk-3``."""
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
             "artifact__project"

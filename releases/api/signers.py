@@ -6,10 +6,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from releases.actions.add_trusted_signer import add_trusted_signer
 from releases.actions.remove_trusted_signer import remove_trusted_signer
 from releases.models import TrustedSigner
@@ -64,52 +63,31 @@ class NewSignerSerializer(StrictSerializer):
     )
 
 
-class SignersView(BaseApiView):
-    """``projects/{slug}/trusted-signers/``."""
+class SignerViewSet(BaseViewSet):
+    """The trusted signers of a project."""
 
-    queryset = TrustedSigner.objects.none()
+    tag = "evidence"
+    operation_prefix = "trusted_signers"
+    serializer_class = SignerSerializer
 
-    @api_operation(
-        "evidence",
-        "List a project's trusted signers",
-        name="trusted_signers_list",
-        response=SignerSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's trusted signers")
+    def list(self, request: Request, slug: str) -> Response:
         """Sorted newest first."""
         trusted = TrustedSigner.objects.active().filter(project=self.get_project(slug))
         return self.list_response(
             trusted.select_related("added_by").order_by("-id"), SignerSerializer
         )
 
-    @api_operation(
-        "evidence",
-        "Add a trusted signer",
-        name="trusted_signers_add",
-        body=NewSignerSerializer,
-        response=SignerSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Add a trusted signer", body=NewSignerSerializer, status=201)
+    def add(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``. Existing reports are not verified again."""
         signer = add_trusted_signer(
             self.get_project(slug), **self.validate_body(NewSignerSerializer), by=self.caller
         )
         return Response(SignerSerializer(signer).data, status=201)
 
-
-class SignerView(BaseApiView):
-    """``projects/{slug}/trusted-signers/{id}/``."""
-
-    @api_operation(
-        "evidence",
-        "Remove a trusted signer",
-        name="trusted_signers_remove",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, slug: str, pk: int) -> Response:
+    @Delete("Remove a trusted signer", status=204)
+    def remove(self, request: Request, slug: str, pk: int) -> Response:
         """Requires ``manage_project``. Signatures that were already verified remain valid."""
         trusted = TrustedSigner.objects.active().filter(project=self.get_project(slug))
         remove_trusted_signer(

@@ -13,6 +13,7 @@ from rest_framework.response import Response
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictDateField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Post
 from catalog.models import TokenScope as Scope
 from models_registry.inventory.models import InventoryModel
 from models_registry.models import Finding, FindingState, Severity
@@ -168,37 +169,23 @@ class ValidationDocumentView(BaseApiView):
         return download_document(pk, self.caller)
 
 
-class RaiseFindingView(_ModelEndpoint):
-    """``model-inventory/{id}/findings/``."""
+class ValidatorFindingViewSet(BaseViewSet, _ModelEndpoint):
+    """The findings that validators raise on a model."""
 
-    @api_operation(
-        "validations",
-        "Raise a finding on a model",
-        name="validator_findings_create",
-        body=NewValidatorFindingSerializer,
-        response=ValidatorFindingSerializer,
-        status=201,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    tag = "validations"
+    operation_prefix = "validator_findings"
+    required_scope = Scope.APPROVE
+    serializer_class = ValidatorFindingSerializer
+
+    @Post("Raise a finding on a model", body=NewValidatorFindingSerializer, status=201)
+    def create(self, request: Request, pk: int) -> Response:
         """Allowed for the model's validators. The finding is assigned to the model's owner."""
         model, fields = self.get_model(pk), self.validate_body(NewValidatorFindingSerializer)
         finding = raise_finding(model, **fields, by=self.caller)
         return Response(ValidatorFindingSerializer(finding).data, status=201)
 
-
-class ResolveValidatorFindingView(_ModelEndpoint):
-    """``findings/{id}/resolve/``."""
-
-    @api_operation(
-        "validations",
-        "Resolve a validator's finding",
-        name="validator_findings_resolve",
-        body=ResolutionSerializer,
-        response=ValidatorFindingSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Resolve a validator's finding", body=ResolutionSerializer)
+    def resolve(self, request: Request, pk: int) -> Response:
         """Allowed for the model's validators."""
         visible = Finding.objects.visible_to(self.caller)
         finding = get_or_not_found(visible.filter(pk=pk), f"no finding {pk}")

@@ -7,9 +7,9 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.artifact_version_serializers import AuthorSerializer, build_tag_object_field
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.artifacts.authors import MAX_AUTHORS
 from catalog.models import TokenScope as Scope
 from catalog.models.artifact import DIGEST
@@ -80,18 +80,16 @@ class VouchersSerializer(serializers.Serializer[Any]):
     )
 
 
-class VouchersView(BaseApiView):
-    """``model-versions/{id}/vouchers/``."""
+class VoucherViewSet(BaseViewSet):
+    """The vouchers for a model version."""
 
+    tag = "models"
+    operation_prefix = "model_versions"
     required_scope = Scope.ARTIFACTS
+    serializer_class = VouchersSerializer
 
-    @api_operation(
-        "models",
-        "Get the vouchers of a model version",
-        name="model_versions_vouchers",
-        response=VouchersSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get the vouchers of a model version")
+    def vouchers(self, request: Request, pk: int) -> Response:
         """Oldest first."""
         version = self._get_version(pk)
         artifact = version.model.artifact
@@ -102,17 +100,14 @@ class VouchersView(BaseApiView):
         }
         return Response(VouchersSerializer(result).data)
 
-    @api_operation(
-        "models",
+    @Post(
         "Vouch for a model version",
-        name="model_versions_vouch",
         body=NewVoucherSerializer,
         response=VoucherSerializer,
         status=201,
         other_statuses={200: "The caller has vouched for it already. Nothing changed."},
-        scope=Scope.ARTIFACTS,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def vouch(self, request: Request, pk: int) -> Response:
         """Requires ``register_artifact``. The caller then counts as its author. Creates no request."""
         version = self._get_version(pk)
         fields = self.validate_body(NewVoucherSerializer)

@@ -9,8 +9,8 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from releases.actions.decline_waiver_request import decline_waiver_request
 from releases.actions.request_waiver import request_waiver
@@ -68,34 +68,24 @@ class WaiverRequestFilter(filters.FilterSet):
         return requests.filter(state=value)
 
 
-class WaiverRequestsView(ChangeRequestEndpoint):
-    """``change-requests/{number}/waiver-requests/``."""
+class WaiverRequestViewSet(BaseViewSet, ChangeRequestEndpoint):
+    """Requests to waive a gate."""
 
-    queryset = WaiverRequest.objects.none()  # type: ignore[assignment]  # it lists other rows
+    tag = "waivers"
+    operation_prefix = "waiver_requests"
+    required_scope = Scope.CHANGES
+    serializer_class = WaiverRequestSerializer
     filterset_class = WaiverRequestFilter
 
-    @api_operation(
-        "waivers",
-        "List the waiver requests of a change request",
-        name="waiver_requests_list",
-        response=WaiverRequestSerializer(many=True),
-    )
-    def get(self, request: Request, number: int) -> Response:
+    @Get("List the waiver requests of a change request")
+    def list(self, request: Request, number: int) -> Response:
         """Sorted newest first."""
         self.ensure_visible(number)
         requests = _get_visible_requests(self).filter(change_request=number)
         return self.list_response(requests, WaiverRequestSerializer)
 
-    @api_operation(
-        "waivers",
-        "Request a waiver",
-        name="waiver_requests_create",
-        body=NewWaiverRequestSerializer,
-        response=WaiverRequestSerializer,
-        status=201,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, number: int) -> Response:
+    @Post("Request a waiver", body=NewWaiverRequestSerializer, status=201)
+    def create(self, request: Request, number: int) -> Response:
         """Allowed for contributors to the change and users with ``submit_change`` in the environment.
 
         Notifies the users who may waive the gate. They grant the request by waiving it.
@@ -105,21 +95,8 @@ class WaiverRequestsView(ChangeRequestEndpoint):
         created = request_waiver(number, **fields, by=self.caller)
         return Response(WaiverRequestSerializer(created).data, status=201)
 
-
-class DeclineWaiverRequestView(BaseApiView):
-    """``waiver-requests/{id}/decline/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "waivers",
-        "Decline a waiver request",
-        name="waiver_requests_decline",
-        body=DeclineWaiverRequestSerializer,
-        response=WaiverRequestSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Decline a waiver request", body=DeclineWaiverRequestSerializer, scope=Scope.APPROVE)
+    def decline(self, request: Request, pk: int) -> Response:
         """Requires ``waive_gate`` in the environment. The requester is notified."""
         pending = get_or_not_found(
             _get_visible_requests(self).filter(pk=pk), f"no waiver request {pk}"

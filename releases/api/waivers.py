@@ -10,8 +10,8 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from releases.actions.confirm_waiver import confirm_waiver
 from releases.actions.revoke_waiver import revoke_waiver
@@ -113,75 +113,38 @@ class WaiverFilter(filters.FilterSet):
         return waivers.filter(**active) if value else waivers.exclude(**active)
 
 
-class WaiversView(BaseApiView):
-    """``waivers/``."""
+class WaiverViewSet(BaseViewSet, ChangeRequestEndpoint):
+    """Waivers of gates."""
 
-    queryset = Waiver.objects.none()
+    tag = "waivers"
+    serializer_class = WaiverSerializer
     filterset_class = WaiverFilter
 
-    @api_operation(
-        "waivers", "List waivers", name="waivers_list", response=WaiverSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List waivers")
+    def list(self, request: Request) -> Response:
         """Covers the projects you can view, newest first. Use ``standing=true`` for active waivers only."""
         return self.list_response(_get_visible_waivers(self), WaiverSerializer)
 
-
-class WaiverView(BaseApiView):
-    """``waivers/{id}/``."""
-
-    @api_operation("waivers", "Get a waiver", name="waivers_read", response=WaiverSerializer)
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a waiver")
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the waiver and its reason."""
         waiver = get_or_not_found(_get_visible_waivers(self).filter(pk=pk), f"no waiver {pk}")
         return Response(WaiverSerializer(waiver).data)
 
-
-class RevokeWaiverView(BaseApiView):
-    """``waivers/{id}/end/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "waivers",
-        "Revoke a waiver",
-        name="waivers_end",
-        body=EndWaiverSerializer,
-        response=WaiverSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Revoke a waiver", name="waivers_end", body=EndWaiverSerializer, scope=Scope.APPROVE)
+    def revoke(self, request: Request, pk: int) -> Response:
         """Requires ``waive_gate`` in the environment. The gate blocks again immediately."""
         waiver = get_or_not_found(_get_visible_waivers(self).filter(pk=pk), f"no waiver {pk}")
         revoke_waiver(waiver, **self.validate_body(EndWaiverSerializer), by=self.caller)
         return Response(WaiverSerializer(_get_visible_waivers(self).get(pk=pk)).data)
 
-
-class ConfirmWaiverView(BaseApiView):
-    """``waivers/{id}/confirm/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "waivers",
-        "Confirm a waiver",
-        name="waivers_confirm",
-        response=WaiverSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Confirm a waiver", scope=Scope.APPROVE)
+    def confirm(self, request: Request, pk: int) -> Response:
         """Makes an author's waiver take effect. Requires ``waive_gate`` or ``approve_change``."""
         waiver = get_or_not_found(_get_visible_waivers(self).filter(pk=pk), f"no waiver {pk}")
         return Response(WaiverSerializer(confirm_waiver(waiver, by=self.caller)).data)
 
-
-class ChangeRequestWaiversView(ChangeRequestEndpoint):
-    """``change-requests/{number}/waivers/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "waivers",
+    @Post(
         "Waive a gate on a change request",
         name="change_requests_waive",
         body=NewWaiverSerializer,
@@ -189,7 +152,7 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
         status=201,
         scope=Scope.APPROVE,
     )
-    def post(self, request: Request, number: int) -> Response:
+    def create(self, request: Request, number: int) -> Response:
         """Requires ``waive_gate`` in the environment. You cannot waive your own change or report.
 
         With ``artifact_version``, the waiver covers that version in every request for the
