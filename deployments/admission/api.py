@@ -4,19 +4,17 @@ from typing import Any
 
 from django.http import HttpResponse
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post, Put
 from catalog.models import Environment
 from catalog.models import TokenScope as Scope
 from deployments.admission.actions.review_break_glass import (
@@ -101,30 +99,20 @@ def _respond(environment: Environment) -> Response:
     return Response(EnforcementSerializer(data).data)
 
 
-class EnforcementView(BaseApiView):
-    """``projects/{slug}/environments/{name}/enforcement/``."""
+class EnforcementViewSet(BaseViewSet):
+    """The admission enforcement of an environment."""
 
-    required_scope = Scope.ADMIN
+    tag = "environments"
+    operation_prefix = "environments_enforcement"
+    serializer_class = EnforcementSerializer
 
-    @api_operation(
-        "environments",
-        "Get the admission enforcement status",
-        name="environments_enforcement",
-        response=EnforcementSerializer,
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("Get the admission enforcement status", name="environments_enforcement")
+    def read(self, request: Request, slug: str, name: str) -> Response:
         """`mode` is the setting, and `status` is the result of the last probe."""
         return _respond(self.get_environment(slug, name))
 
-    @api_operation(
-        "environments",
-        "Set the admission enforcement mode",
-        name="environments_enforcement_set",
-        body=EnforcementModeSerializer,
-        response=EnforcementSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request, slug: str, name: str) -> Response:
+    @Put("Set the admission enforcement mode", body=EnforcementModeSerializer)
+    def set(self, request: Request, slug: str, name: str) -> Response:
         """A worker applies the mode. Requires `manage_project`.
 
         Lowering the mode of a protected environment needs a second user's approval.
@@ -134,36 +122,21 @@ class EnforcementView(BaseApiView):
         set_enforcement(environment, **fields, by=self.caller)
         return _respond(environment)
 
-
-class ManifestsView(BaseApiView):
-    """``projects/{slug}/environments/{name}/enforcement/manifests/``."""
-
-    @extend_schema(
-        tags=["environments"],
-        summary="Download the admission manifests",
-        operation_id="environments_enforcement_manifests",
-        responses={(200, "application/yaml"): OpenApiTypes.STR},
-        extensions={"x-scope": "read"},
+    @Get(
+        "Download the admission manifests", response=OpenApiTypes.STR, media_type="application/yaml"
     )
-    def get(self, request: Request, slug: str, name: str) -> HttpResponse:
+    def manifests(self, request: Request, slug: str, name: str) -> HttpResponse:
         """The CRD, policies, bindings and Role that a cluster administrator installs."""
         return build_download(self.get_environment(slug, name))
 
-
-class ReviewBreakGlassView(BaseApiView):
-    """``projects/{slug}/environments/{name}/enforcement/review/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "environments",
+    @Post(
         "Review a break-glass",
         name="environments_break_glass_review",
         body=BreakGlassReviewSerializer,
         response=BreakGlassSerializer,
         scope=Scope.APPROVE,
     )
-    def post(self, request: Request, slug: str, name: str) -> Response:
+    def review_break_glass(self, request: Request, slug: str, name: str) -> Response:
         """Resolves its finding. Requires `approve_change`."""
         environment = self.get_environment(slug, name)
         fields = self.validate_body(BreakGlassReviewSerializer)

@@ -13,7 +13,7 @@ urlpatterns = [
     path(_REVIEW_PATH, views.ReviewBreakGlass.as_view(), name="review-break-glass"),
 ]
 api_urlpatterns = [
-    path(_PATH, api.EnforcementView.as_view()),
-    path(f"{_PATH}manifests/", api.ManifestsView.as_view()),
-    path(_REVIEW_PATH, api.ReviewBreakGlassView.as_view()),
+    path(_PATH, api.EnforcementViewSet.as_route("read", "set")),
+    path(f"{_PATH}manifests/", api.EnforcementViewSet.as_route("manifests")),
+    path(_REVIEW_PATH, api.EnforcementViewSet.as_route("review_break_glass")),
 ]

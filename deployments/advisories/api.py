@@ -7,10 +7,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Get, Post, Put
 from deployments.advisories.actions import configure_feeds, request_sync, require_feed_administrator
 from deployments.advisories.models import MAX_URL_LENGTH, FeedSettings
 
@@ -62,51 +60,27 @@ def _respond(status: int = HTTPStatus.OK) -> Response:
     return Response(AdvisoryFeedsSerializer(FeedSettings.load()).data, status)
 
 
-class AdvisoryFeedsView(BaseApiView):
-    """``advisory-feeds/``."""
+class AdvisoryFeedViewSet(BaseViewSet):
+    """The advisory feeds of the installation."""
 
-    required_scope = Scope.ADMIN
+    tag = "inventory"
+    operation_prefix = "advisory_feeds"
+    serializer_class = AdvisoryFeedsSerializer
 
-    @api_operation(
-        "inventory",
-        "Get the advisory feeds",
-        name="advisory_feeds_get",
-        response=AdvisoryFeedsSerializer,
-    )
-    def get(self, request: Request) -> Response:
+    @Get("Get the advisory feeds", name="advisory_feeds_get")
+    def read(self, request: Request) -> Response:
         """The settings, and the status of each feed in use. Superusers only."""
         require_feed_administrator(self.caller)
         return _respond()
 
-    @api_operation(
-        "inventory",
-        "Configure the advisory feeds",
-        name="advisory_feeds_set",
-        body=AdvisoryFeedSettingsSerializer,
-        response=AdvisoryFeedsSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request) -> Response:
+    @Put("Configure the advisory feeds", body=AdvisoryFeedSettingsSerializer)
+    def set(self, request: Request) -> Response:
         """An omitted URL stays as it is, and an empty one stands for the public feed. Superusers only."""
         configure_feeds(**self.validate_body(AdvisoryFeedSettingsSerializer), by=self.caller)
         return _respond()
 
-
-class AdvisorySyncView(BaseApiView):
-    """``advisory-feeds/sync/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "inventory",
-        "Sync the advisory feeds",
-        name="advisory_feeds_sync",
-        body=AdvisorySyncSerializer,
-        response=AdvisoryFeedsSerializer,
-        status=202,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Sync the advisory feeds", body=AdvisorySyncSerializer, status=202)
+    def sync(self, request: Request) -> Response:
         """The sync runs in the background until `syncing` is false. Superusers only."""
         request_sync(**self.validate_body(AdvisorySyncSerializer), by=self.caller)
         return _respond(HTTPStatus.ACCEPTED)

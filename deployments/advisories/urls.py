@@ -10,6 +10,6 @@ urlpatterns = [
     path("advisory-feeds/sync/", views.SyncFeeds.as_view(), name="advisory-feeds-sync"),
 ]
 api_urlpatterns = [
-    path("advisory-feeds/", api.AdvisoryFeedsView.as_view()),
-    path("advisory-feeds/sync/", api.AdvisorySyncView.as_view()),
+    path("advisory-feeds/", api.AdvisoryFeedViewSet.as_route("read", "set")),
+    path("advisory-feeds/sync/", api.AdvisoryFeedViewSet.as_route("sync")),
 ]

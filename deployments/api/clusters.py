@@ -7,12 +7,11 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Patch, Post
 from catalog.errors import InvalidInput
 from catalog.models import Project
-from catalog.models import TokenScope as Scope
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.remove_cluster import remove_cluster
 from deployments.actions.update_cluster import update_cluster
@@ -77,30 +76,20 @@ class ClusterFilter(filters.FilterSet):
         fields = ["name"]
 
 
-class ClustersView(BaseApiView):
-    """``clusters/``."""
+class ClusterViewSet(BaseViewSet):
+    """Kubernetes clusters."""
 
-    queryset = Cluster.objects.none()
+    tag = "clusters"
+    serializer_class = ClusterDetailSerializer
     filterset_class = ClusterFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "clusters", "List clusters", name="clusters_list", response=ClusterSerializer(many=True)
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List clusters", response=ClusterSerializer(many=True))
+    def list(self, request: Request) -> Response:
         """Lists every cluster, including those that are restricted to some projects."""
         return self.list_response(Cluster.objects.all(), ClusterSerializer)
 
-    @api_operation(
-        "clusters",
-        "Add a cluster",
-        name="clusters_create",
-        body=NewClusterSerializer,
-        response=ClusterDetailSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Add a cluster", body=NewClusterSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires administrator access."""
         fields = self.validate_body(NewClusterSerializer)
         if "projects" in fields:
@@ -109,28 +98,13 @@ class ClustersView(BaseApiView):
         cluster = create_cluster(**fields, by=self.caller)
         return Response(ClusterDetailSerializer(cluster).data, status=201)
 
-
-class ClusterView(BaseApiView):
-    """``clusters/{name}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "clusters", "Get a cluster", name="clusters_read", response=ClusterDetailSerializer
-    )
-    def get(self, request: Request, name: str) -> Response:
+    @Get("Get a cluster")
+    def read(self, request: Request, name: str) -> Response:
         """Returns the cluster with the given name."""
         return Response(ClusterDetailSerializer(_get_cluster(name)).data)
 
-    @api_operation(
-        "clusters",
-        "Change a cluster",
-        name="clusters_update",
-        body=ClusterChangesSerializer,
-        response=ClusterDetailSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, name: str) -> Response:
+    @Patch("Change a cluster", body=ClusterChangesSerializer)
+    def update(self, request: Request, name: str) -> Response:
         """Requires administrator access. A new `server` or `credentials` invalidates open approvals."""
         cluster = _get_cluster(name)
         fields = self.validate_body(ClusterChangesSerializer)
@@ -138,10 +112,8 @@ class ClusterView(BaseApiView):
             ClusterDetailSerializer(update_cluster(cluster, **fields, by=self.caller)).data
         )
 
-    @api_operation(
-        "clusters", "Remove a cluster", name="clusters_remove", status=204, scope=Scope.ADMIN
-    )
-    def delete(self, request: Request, name: str) -> Response:
+    @Delete("Remove a cluster", status=204)
+    def remove(self, request: Request, name: str) -> Response:
         """Requires administrator access. Returns 409 while a deployment target uses the cluster."""
         remove_cluster(_get_cluster(name), by=self.caller)
         return Response(status=204)

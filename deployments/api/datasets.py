@@ -6,9 +6,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation, query_parameter
+from catalog.api.openapi import query_parameter
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get
 from deployments.lineage.dataset_usage import MAX_API_RESULTS, get_dataset_usage
 from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH, find_dataset_versions
 from releases.states import ChangeRequestState
@@ -101,19 +101,20 @@ class NamedStatesSerializer(serializers.Serializer[Any]):
     states = NamedStateSerializer(many=True)
 
 
-class DatasetVersionsView(BaseApiView):
-    """``data/states/``."""
+class DatasetViewSet(BaseViewSet):
+    """The versions of datasets, and their usage."""
 
-    @api_operation(
-        "lineage",
+    tag = "lineage"
+    operation_prefix = "data"
+
+    @Get(
         "List the versions of a dataset",
-        name="data_states",
         response=NamedStatesSerializer,
         parameters=[
             query_parameter("name", str, "The dataset name used by MLflow, a dvc.lock or a report.")
         ],
     )
-    def get(self, request: Request) -> Response:
+    def states(self, request: Request) -> Response:
         """Returns every digest recorded for the dataset in the projects you can view."""
         name = _validate_query(NameSerializer, request)["name"]
         result = find_dataset_versions(name, reader=self.caller, limit=MAX_API_RESULTS)
@@ -122,18 +123,12 @@ class DatasetVersionsView(BaseApiView):
         ]
         return Response({"states": NamedStateSerializer(states, many=True).data})
 
-
-class DatasetUsageView(BaseApiView):
-    """``data/uses/``."""
-
-    @api_operation(
-        "lineage",
+    @Get(
         "Get the usage of a dataset version",
-        name="data_uses",
         response=UsesSerializer,
         parameters=[query_parameter("digest", str, _DIGEST_HELP)],
     )
-    def get(self, request: Request) -> Response:
+    def uses(self, request: Request) -> Response:
         """Covers the projects you can view. Deployed and pending versions are never truncated."""
         digest = _validate_query(DigestSerializer, request)["digest"]
         result = get_dataset_usage(digest, reader=self.caller, limit=MAX_API_RESULTS)

@@ -16,6 +16,7 @@ from catalog.api.strict import (
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from deployments.actions.report import report_result
 from deployments.actions.submit_manual_result import submit_manual_result
@@ -106,41 +107,28 @@ class DeploymentsView(BaseApiView):
         return self.raw_list_response(build_deployment_query(request.query_params, self.caller))
 
 
-class DeploymentView(BaseApiView):
-    """``deployments/{id}/``."""
+class DeploymentViewSet(BaseViewSet):
+    """One deployment."""
 
-    @api_operation(
-        "deployments", "Get a deployment", name="deployments_read", response=DeploymentSerializer
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    tag = "deployments"
+    serializer_class = DeploymentSerializer
+
+    @Get("Get a deployment")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the deployment's steps."""
+        return Response(DeploymentSerializer(self._get_deployment(pk)).data)
+
+    @Post("Report the result of a manual deployment", body=WordSerializer, scope=Scope.CHANGES)
+    def attest(self, request: Request, pk: int) -> Response:
+        """For users and manual deployment targets. Requires `deploy_to_environment`."""
+        self._get_deployment(pk)
+        submit_manual_result(pk, **self.validate_body(AttestationSerializer), by=self.caller)
         return Response(DeploymentSerializer(self._get_deployment(pk)).data)
 
     def _get_deployment(self, pk: int) -> Deployment:
         rows = Deployment.objects.visible_to(self.caller).prefetch_related("steps")
         related = rows.select_related("environment__project", "change_request__release")
         return get_or_not_found(related.filter(pk=pk), f"no deployment {pk}")
-
-
-class ManualResultView(DeploymentView):
-    """``deployments/{id}/attest/``."""
-
-    required_scope = Scope.CHANGES
-    http_method_names = ["post", "options"]
-
-    @api_operation(
-        "deployments",
-        "Report the result of a manual deployment",
-        name="deployments_attest",
-        body=WordSerializer,
-        response=DeploymentSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, pk: int) -> Response:
-        """For users and manual deployment targets. Requires `deploy_to_environment`."""
-        self._get_deployment(pk)
-        submit_manual_result(pk, **self.validate_body(AttestationSerializer), by=self.caller)
-        return Response(DeploymentSerializer(self._get_deployment(pk)).data)
 
 
 class ResultCallbackView(BaseApiView):

@@ -11,16 +11,14 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.actions.update_environment import update_environment
-from catalog.api.endpoint import BaseApiView
 from catalog.api.environments import (
     MAX_POSITION_VALUE,
     EnvironmentSerializer,
     list_protection_warnings,
 )
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictChoiceField, StrictIntegerField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Patch
 from catalog.models import Environment, Tier
-from catalog.models import TokenScope as Scope
 from deployments.api.findings import FoundSerializer
 from deployments.findings.display import get_unresolved_findings
 from deployments.live_state.deployed_state import DeployedArtifact, DeployedState
@@ -194,30 +192,19 @@ class EnvironmentChangesSerializer(StrictSerializer):
     )
 
 
-class EnvironmentView(BaseApiView):
-    """``projects/{slug}/environments/{name}/``."""
+class EnvironmentDetailViewSet(BaseViewSet):
+    """One environment, with its approved and live state."""
 
-    required_scope = Scope.ADMIN
+    tag = "environments"
+    serializer_class = EnvironmentNowSerializer
 
-    @api_operation(
-        "environments",
-        "Get an environment with its approved and live state",
-        name="environments_read",
-        response=EnvironmentNowSerializer,
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("Get an environment with its approved and live state")
+    def read(self, request: Request, slug: str, name: str) -> Response:
         """A release changes only the artifacts it contains, so the state can come from several releases."""
         return Response(_serialize_environment(self.get_environment(slug, name)))
 
-    @api_operation(
-        "environments",
-        "Update an environment",
-        name="environments_change",
-        body=EnvironmentChangesSerializer,
-        response=EnvironmentNowSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, slug: str, name: str) -> Response:
+    @Patch("Update an environment", body=EnvironmentChangesSerializer)
+    def change(self, request: Request, slug: str, name: str) -> Response:
         """Requires `manage_project`."""
         environment = self.get_environment(slug, name)
         fields = self.validate_body(EnvironmentChangesSerializer)

@@ -11,6 +11,7 @@ from rest_framework.response import Response
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from deployments.actions.accept_finding import MAX_REASON_LENGTH, accept_finding
 from deployments.findings.configuration.display import get_diff
@@ -117,10 +118,51 @@ class FindingsView(BaseApiView):
         return self.list_response(rows, FoundSerializer)
 
 
-class FindingEndpoint(BaseApiView):
-    """Base class for views that act on one finding."""
+class FindingViewSet(BaseViewSet):
+    """One finding, and the ways to resolve it."""
 
+    tag = "findings"
     required_scope = Scope.CHANGES
+
+    @Get("Get the diff of a finding", response=FindingDiffSerializer)
+    def diff(self, request: Request, pk: int) -> Response:
+        """Values are hidden without `deploy_to_environment`, and if they look like credentials.
+
+        Only findings about configuration drift and debug containers have changes.
+        """
+        return Response(FindingDiffSerializer(get_diff(self.finding(pk), self.caller)).data)
+
+    @Post("Accept the risk of a finding", body=AcceptanceSerializer, response=FoundSerializer)
+    def accept(self, request: Request, pk: int) -> Response:
+        """The finding reopens when `until` passes or the live state changes.
+
+        Requires `deploy_to_environment`, or `waive_gate` for a vulnerability. If production is protected,
+        a vulnerability needs a person who was not involved in deploying it, or two under cross review.
+        """
+        finding = self.finding(pk)
+        fields = self.validate_body(AcceptanceSerializer)
+        return Response(FoundSerializer(accept_finding(finding, **fields, by=self.caller)).data)
+
+    @Post("Revert drift", body=ReasonSerializer, response=ChangeRequestSerializer, status=201)
+    def restore(self, request: Request, pk: int) -> HttpResponse:
+        """Submits a `rollback` change request, which is subject to the policy. Requires `submit_change`."""
+        finding = self.finding(pk)
+        fields = self.validate_body(ReasonSerializer)
+        return self.change_request_response(revert_drift(finding, **fields, by=self.caller).number)
+
+    @Post(
+        "Adopt the live state", body=ReasonSerializer, response=ChangeRequestSerializer, status=201
+    )
+    def adopt(self, request: Request, pk: int) -> HttpResponse:
+        """Submits a change request for the running image. Requires `submit_change`.
+
+        If the version or release does not exist yet, also requires the permission to create it.
+        """
+        finding = self.finding(pk)
+        fields = self.validate_body(ReasonSerializer)
+        return self.change_request_response(
+            adopt_live_state(finding, **fields, by=self.caller).number
+        )
 
     def finding(self, pk: int) -> Finding:
         """Return the finding with this ID.
@@ -136,85 +178,3 @@ class FindingEndpoint(BaseApiView):
     def change_request_response(self, number: int) -> HttpResponse:
         """Return a 201 response with the new change request."""
         return self.raw_json_response(fetch_change_request_json(number, caller=self.caller), 201)
-
-
-class FindingDiffView(FindingEndpoint):
-    """``findings/{id}/diff/``."""
-
-    @api_operation(
-        "findings",
-        "Get the diff of a finding",
-        name="findings_diff",
-        response=FindingDiffSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
-        """Values are hidden without `deploy_to_environment`, and if they look like credentials.
-
-        Only findings about configuration drift and debug containers have changes.
-        """
-        return Response(FindingDiffSerializer(get_diff(self.finding(pk), self.caller)).data)
-
-
-class AcceptFindingView(FindingEndpoint):
-    """``findings/{id}/accept/``."""
-
-    @api_operation(
-        "findings",
-        "Accept the risk of a finding",
-        name="findings_accept",
-        body=AcceptanceSerializer,
-        response=FoundSerializer,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, pk: int) -> Response:
-        """The finding reopens when `until` passes or the live state changes.
-
-        Requires `deploy_to_environment`, or `waive_gate` for a vulnerability. If production is protected,
-        a vulnerability needs a person who was not involved in deploying it, or two under cross review.
-        """
-        finding = self.finding(pk)
-        fields = self.validate_body(AcceptanceSerializer)
-        return Response(FoundSerializer(accept_finding(finding, **fields, by=self.caller)).data)
-
-
-class RevertDriftView(FindingEndpoint):
-    """``findings/{id}/restore/``."""
-
-    @api_operation(
-        "findings",
-        "Revert drift",
-        name="findings_restore",
-        body=ReasonSerializer,
-        response=ChangeRequestSerializer,
-        status=201,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, pk: int) -> HttpResponse:
-        """Submits a `rollback` change request, which is subject to the policy. Requires `submit_change`."""
-        finding = self.finding(pk)
-        fields = self.validate_body(ReasonSerializer)
-        return self.change_request_response(revert_drift(finding, **fields, by=self.caller).number)
-
-
-class AdoptLiveStateView(FindingEndpoint):
-    """``findings/{id}/adopt/``."""
-
-    @api_operation(
-        "findings",
-        "Adopt the live state",
-        name="findings_adopt",
-        body=ReasonSerializer,
-        response=ChangeRequestSerializer,
-        status=201,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, pk: int) -> HttpResponse:
-        """Submits a change request for the running image. Requires `submit_change`.
-
-        If the version or release does not exist yet, also requires the permission to create it.
-        """
-        finding = self.finding(pk)
-        fields = self.validate_body(ReasonSerializer)
-        return self.change_request_response(
-            adopt_live_state(finding, **fields, by=self.caller).number
-        )

@@ -7,8 +7,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
+from catalog.api.viewsets import BaseViewSet, Get
 from catalog.models import ArtifactVersion
 from deployments.lineage.graph import Graph, NodeKind
 from deployments.lineage.queries import (
@@ -71,33 +71,22 @@ class LineageSerializer(serializers.Serializer[Any]):
     remarks = serializers.ListField(child=serializers.CharField())
 
 
-class VersionLineageView(BaseApiView):
-    """``artifact-versions/{id}/lineage/``."""
+class LineageViewSet(BaseViewSet):
+    """Lineage graphs."""
 
-    @api_operation(
-        "lineage",
-        "Get the lineage of an artifact version",
-        name="artifact_version_lineage",
-        response=LineageSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    tag = "lineage"
+    serializer_class = LineageSerializer
+
+    @Get("Get the lineage of an artifact version", name="artifact_version_lineage")
+    def read_artifact_version(self, request: Request, pk: int) -> Response:
         """Includes datasets, the training run, releases with their other versions, and deployments."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
         versions = visible.filter(pk=pk).select_related("artifact__project")
         version = get_or_not_found(versions, f"no artifact version {pk}")
         return _graph_response(get_version_lineage(version, limits=API_GRAPH_LIMITS))
 
-
-class ModelVersionLineageView(BaseApiView):
-    """``model-versions/{id}/lineage/``."""
-
-    @api_operation(
-        "lineage",
-        "Get the lineage of a model version",
-        name="model_version_lineage",
-        response=LineageSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get the lineage of a model version", name="model_version_lineage")
+    def read_model_version(self, request: Request, pk: int) -> Response:
         """Until the version's digest is known, the graph contains only its inputs."""
         visible = ModelVersion.objects.visible_to(self.caller).filter(pk=pk)
         related = visible.select_related(
@@ -106,17 +95,8 @@ class ModelVersionLineageView(BaseApiView):
         record = get_or_not_found(related, f"no model version {pk}")
         return _graph_response(get_model_version_lineage(record, limits=API_GRAPH_LIMITS))
 
-
-class EnvironmentLineageView(BaseApiView):
-    """``projects/{slug}/environments/{name}/lineage/``."""
-
-    @api_operation(
-        "lineage",
-        "Get the lineage of an environment",
-        name="environments_lineage",
-        response=LineageSerializer,
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("Get the lineage of an environment", name="environments_lineage")
+    def read_environment(self, request: Request, slug: str, name: str) -> Response:
         """Includes every deployed version with its release and its inputs."""
         environment = self.get_environment(slug, name)
         graph = get_environment_lineage(environment, limits=API_GRAPH_LIMITS)

@@ -8,6 +8,7 @@ from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from deployments.actions.dispatch import announce_waiting_run, retry_dispatch
 from deployments.executors.pipeline.trigger import get_trigger
@@ -49,16 +50,16 @@ class BasePipelineRunView(BaseApiView):
         return get_or_not_found(rows.filter(pk=number), f"no change request CR-{number}")
 
 
-class PipelineRunView(BasePipelineRunView):
-    """``change-requests/{number}/pipeline-run/``."""
+class PipelineRunViewSet(BaseViewSet, BasePipelineRunView):
+    """The pipeline run that deploys a change request."""
 
-    @api_operation(
-        "change requests",
-        "Get the pipeline run of a change request",
-        name="change_requests_pipeline_run",
-        response=PipelineRunSerializer,
-    )
-    def get(self, request: Request, number: int) -> Response:
+    tag = "change requests"
+    operation_prefix = "change_requests_pipeline_run"
+    required_scope = Scope.CHANGES
+    serializer_class = PipelineRunSerializer
+
+    @Get("Get the pipeline run of a change request", name="change_requests_pipeline_run")
+    def read(self, request: Request, number: int) -> Response:
         """Gatehouse stops following a run once it has clearance."""
         row = self.get_change_request(number)
         trigger = (
@@ -71,18 +72,8 @@ class PipelineRunView(BasePipelineRunView):
         }
         return Response(PipelineRunSerializer(values).data)
 
-
-class RetryPipelineRunView(BasePipelineRunView):
-    """``change-requests/{number}/pipeline-run/retry/``."""
-
-    @api_operation(
-        "change requests",
-        "Retry a failed pipeline start",
-        name="change_requests_pipeline_run_retry",
-        status=204,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, number: int) -> Response:
+    @Post("Retry a failed pipeline start", status=204)
+    def retry(self, request: Request, number: int) -> Response:
         """Requires permission to submit, approve or deploy changes in the environment."""
         retry_dispatch(self.get_change_request(number).pk, by=self.caller)
         return Response(status=204)

@@ -6,9 +6,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Post
 from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import TokenScope as Scope
 from catalog.permissions import Permission, require_permission
@@ -63,21 +62,15 @@ class LetGoSerializer(StrictSerializer):
     reason = StrictCharField(max_length=MAX_REASON_LENGTH)
 
 
-class RollbackView(BaseApiView):
-    """``projects/{slug}/environments/{name}/rollback/``."""
+class RollbackViewSet(BaseViewSet):
+    """Rolls back and unpins an environment."""
 
+    tag = "environments"
     required_scope = Scope.CHANGES
+    serializer_class = SubmittedRollbackSerializer
 
-    @api_operation(
-        "environments",
-        "Roll back an environment",
-        name="environments_roll_back",
-        body=WayBackSerializer,
-        response=SubmittedRollbackSerializer,
-        status=201,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, slug: str, name: str) -> HttpResponse:
+    @Post("Roll back an environment", body=WayBackSerializer, status=201)
+    def roll_back(self, request: Request, slug: str, name: str) -> HttpResponse:
         """Submits a change request for a state that ran there before. Requires `submit_change`.
 
         After the rollback is deployed, the environment is pinned: only rollbacks and emergency
@@ -111,21 +104,8 @@ class RollbackView(BaseApiView):
             body["elsewhere"] = [result._asdict() for result in results]
         return Response(body, status=201)
 
-
-class UnpinView(BaseApiView):
-    """``projects/{slug}/environments/{name}/unpin/``."""
-
-    required_scope = Scope.CHANGES
-
-    @api_operation(
-        "environments",
-        "Unpin an environment",
-        name="environments_unpin",
-        body=LetGoSerializer,
-        status=204,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, slug: str, name: str) -> HttpResponse:
+    @Post("Unpin an environment", body=LetGoSerializer, status=204)
+    def unpin(self, request: Request, slug: str, name: str) -> HttpResponse:
         """Changes blocked by the pin continue. Requires `handle_incidents`."""
         unpin_environment(
             self.get_environment(slug, name), **self.validate_body(LetGoSerializer), by=self.caller

@@ -7,8 +7,6 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     BoundedListField,
     StrictCharField,
@@ -17,6 +15,7 @@ from catalog.api.strict import (
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from catalog.models.artifact import DIGEST
 from deployments.actions.change_source import set_source_interval
@@ -200,20 +199,16 @@ def _build_item(fields: dict[str, Any]) -> ReportedItem:
     return ReportedItem(**values)
 
 
-class SnapshotsView(BaseApiView):
-    """``projects/{slug}/environments/{name}/snapshots/``."""
+class SnapshotViewSet(BaseViewSet):
+    """The live state snapshots of an environment."""
 
-    queryset = Snapshot.objects.none()
+    tag = "environments"
+    operation_prefix = "snapshots"
     required_scope = Scope.SNAPSHOTS
+    serializer_class = SnapshotSerializer
 
-    @api_operation(
-        "environments",
-        "List an environment's live state snapshots",
-        name="snapshots_list",
-        response=SnapshotSerializer(many=True),
-        parameters=[_QuerySerializer],
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("List an environment's live state snapshots", parameters=[_QuerySerializer])
+    def list(self, request: Request, slug: str, name: str) -> Response:
         """Returns the newest snapshots first. A snapshot is taken whenever the live state changes."""
         rows = Snapshot.objects.filter(environment=self.get_environment(slug, name))
         if "at" in request.query_params:
@@ -222,16 +217,13 @@ class SnapshotsView(BaseApiView):
             rows = rows.filter(pk__in=rows.at(serializer.validated_data["at"]).values("pk")[:1])
         return self.list_response(rows, SnapshotSerializer)
 
-    @api_operation(
-        "environments",
+    @Post(
         "Report the live state of an environment",
-        name="snapshots_create",
         body=SnapshotReportSerializer,
         response=SnapshotReceiptSerializer,
         status=201,
-        scope=Scope.SNAPSHOTS,
     )
-    def post(self, request: Request, slug: str, name: str) -> Response:
+    def create(self, request: Request, slug: str, name: str) -> Response:
         """Requires a service account with `submit_change`.
 
         In a protected environment, its credential must be confirmed. A longer interval returns 202

@@ -7,17 +7,15 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post, Put
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Artifact, Environment
-from catalog.models import TokenScope as Scope
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.remove_binding import remove_binding
 from deployments.actions.set_target import TargetSpec, set_target
@@ -159,30 +157,19 @@ class NewBindingSerializer(StrictSerializer):
     canary_hold_seconds = StrictIntegerField(min_value=0, max_value=MAX_INT32, required=False)
 
 
-class TargetView(BaseApiView):
-    """``projects/{slug}/environments/{name}/target/``."""
+class TargetViewSet(BaseViewSet):
+    """The deployment target of an environment."""
 
-    required_scope = Scope.ADMIN
+    tag = "targets"
+    serializer_class = TargetSerializer
 
-    @api_operation(
-        "targets",
-        "Get an environment's deployment target",
-        name="targets_read",
-        response=TargetSerializer,
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("Get an environment's deployment target")
+    def read(self, request: Request, slug: str, name: str) -> Response:
         """Includes the bindings. Returns 404 if the environment has no target."""
         return Response(_serialize_target(self.get_environment(slug, name)))
 
-    @api_operation(
-        "targets",
-        "Set an environment's deployment target",
-        name="targets_set",
-        body=WantedTargetSerializer,
-        response=TargetSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request, slug: str, name: str) -> Response:
+    @Put("Set an environment's deployment target", body=WantedTargetSerializer)
+    def set(self, request: Request, slug: str, name: str) -> Response:
         """Keeps the bindings and invalidates the approvals of open change requests.
 
         Requires `manage_project`.
@@ -193,21 +180,15 @@ class TargetView(BaseApiView):
         return Response(_serialize_target(environment))
 
 
-class BindingsView(BaseApiView):
-    """``projects/{slug}/environments/{name}/target/bindings/``."""
+class BindingViewSet(BaseViewSet):
+    """The bindings of artifacts to the workloads of a target."""
 
-    required_scope = Scope.ADMIN
+    tag = "targets"
+    operation_prefix = "bindings"
+    serializer_class = BindingSerializer
 
-    @api_operation(
-        "targets",
-        "Bind an artifact to a workload",
-        name="bindings_add",
-        body=NewBindingSerializer,
-        response=BindingSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str, name: str) -> Response:
+    @Post("Bind an artifact to a workload", body=NewBindingSerializer, status=201)
+    def add(self, request: Request, slug: str, name: str) -> Response:
         """Invalidates the approvals of open change requests. Requires `manage_project`."""
         environment = self.get_environment(slug, name)
         fields = self.validate_body(NewBindingSerializer)
@@ -215,16 +196,8 @@ class BindingsView(BaseApiView):
         binding = add_binding(environment, artifact, BindingSpec(**fields), by=self.caller)
         return Response(BindingSerializer(binding).data, status=201)
 
-
-class BindingView(BaseApiView):
-    """``projects/{slug}/environments/{name}/target/bindings/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "targets", "Remove a binding", name="bindings_remove", status=204, scope=Scope.ADMIN
-    )
-    def delete(self, request: Request, slug: str, name: str, pk: int) -> Response:
+    @Delete("Remove a binding", status=204)
+    def remove(self, request: Request, slug: str, name: str, pk: int) -> Response:
         """The workload keeps running its current version. Requires `manage_project`."""
         remove_binding(self.get_environment(slug, name), pk, by=self.caller)
         return Response(status=204)

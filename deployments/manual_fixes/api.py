@@ -8,20 +8,19 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictDateTimeField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.errors import NotFound
 from catalog.models import TokenScope as Scope
 from catalog.permissions import Permission, require_permission
 from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
 from deployments.manual_fixes.actions.review_manual_fix import review_manual_fix
-from deployments.manual_fixes.models import MAX_TEXT_LENGTH, ManualFix
+from deployments.manual_fixes.models import MAX_TEXT_LENGTH
 from releases.models.review import ReviewOutcome
 
 
@@ -66,55 +65,31 @@ class ManualFixSerializer(serializers.Serializer[Any]):
     notes = serializers.CharField()
 
 
-class ManualFixesView(BaseApiView):
-    """``projects/{slug}/environments/{name}/manual-fixes/``."""
+class ManualFixViewSet(BaseViewSet):
+    """The manual fixes of an environment."""
 
-    queryset = ManualFix.objects.none()
+    tag = "environments"
+    operation_prefix = "manual_fixes"
     required_scope = Scope.CHANGES
+    serializer_class = ManualFixSerializer
 
-    @api_operation(
-        "environments",
-        "List manual fixes",
-        name="manual_fixes_list",
-        response=ManualFixSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("List manual fixes")
+    def list(self, request: Request, slug: str, name: str) -> Response:
         """Returns the most recently recorded first."""
         fixes = self.get_environment(slug, name).manual_fixes
         rows = fixes.select_related("artifact", "recorded_by", "reviewed_by")
         return self.list_response(rows, ManualFixSerializer)
 
-    @api_operation(
-        "environments",
-        "Record a manual fix",
-        name="manual_fixes_create",
-        body=NewManualFixSerializer,
-        response=ManualFixSerializer,
-        status=HTTPStatus.CREATED,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request, slug: str, name: str) -> Response:
+    @Post("Record a manual fix", body=NewManualFixSerializer, status=HTTPStatus.CREATED)
+    def create(self, request: Request, slug: str, name: str) -> Response:
         """Changes only what is shown as running. Requires a person with `handle_incidents`."""
         environment = self.get_environment(slug, name)
         fields = self.validate_body(NewManualFixSerializer)
         fix = record_manual_fix(environment, **fields, by=self.caller)
         return Response(ManualFixSerializer(fix).data, status=HTTPStatus.CREATED)
 
-
-class ReviewManualFixView(BaseApiView):
-    """``projects/{slug}/environments/{name}/manual-fixes/{id}/review/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        "environments",
-        "Review a manual fix",
-        name="manual_fixes_review",
-        body=ManualFixReviewSerializer,
-        response=ManualFixSerializer,
-        scope=Scope.APPROVE,
-    )
-    def post(self, request: Request, slug: str, name: str, pk: int) -> Response:
+    @Post("Review a manual fix", body=ManualFixReviewSerializer, scope=Scope.APPROVE)
+    def review(self, request: Request, slug: str, name: str, pk: int) -> Response:
         """Requires `approve_change`, and someone other than the person who recorded it."""
         environment = self.get_environment(slug, name)
         fields = self.validate_body(ManualFixReviewSerializer)
@@ -128,6 +103,6 @@ class ReviewManualFixView(BaseApiView):
 _PATH = "projects/<slug:slug>/environments/<slug:name>/manual-fixes/"
 
 urlpatterns = [
-    path(_PATH, ManualFixesView.as_view()),
-    path(f"{_PATH}<int:pk>/review/", ReviewManualFixView.as_view()),
+    path(_PATH, ManualFixViewSet.as_route("list", "create")),
+    path(f"{_PATH}<int:pk>/review/", ManualFixViewSet.as_route("review")),
 ]

@@ -7,14 +7,14 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.endpoint import get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.viewsets import Delete, Get, Post
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Environment
 from catalog.models import TokenScope as Scope
 from deployments.trains.actions.create_train import NewRequest, StageSpec, create_train
 from deployments.trains.actions.templates import delete_template, save_template
 from deployments.trains.api import serializers
-from deployments.trains.api.trains import TAG, TrainEndpoint, find_release
+from deployments.trains.api.trains import BaseTrainViewSet, find_release
 from deployments.trains.models import TrainTemplate
 from deployments.trains.suggestions import load_release_choices
 
@@ -41,89 +41,50 @@ def _serialize(templates: Sequence[TrainTemplate]) -> list[Any]:
     return list(serializers.TrainTemplateSerializer(documents, many=True).data)
 
 
-class TemplateEndpoint(TrainEndpoint):
-    """Base class for views that act on one template."""
+class TrainTemplateViewSet(BaseTrainViewSet):
+    """Release train templates."""
 
-    def get_template(self, pk: int) -> TrainTemplate:
-        templates = TrainTemplate.objects.visible_to(self.caller)
-        return get_or_not_found(templates.filter(pk=pk), f"no release train template {pk}")
+    tag = "release trains"
+    operation_prefix = "release_train_templates"
+    required_scope = Scope.CHANGES
+    serializer_class = serializers.TrainTemplateSerializer
 
-
-class SaveTemplateView(TrainEndpoint):
-    """``release-trains/{id}/save-template/``."""
-
-    @api_operation(
-        TAG,
+    @Post(
         "Save a release train as a template",
         name="release_trains_save_template",
         body=serializers.TrainNameSerializer,
-        response=serializers.TrainTemplateSerializer,
         status=201,
-        scope=Scope.CHANGES,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def create(self, request: Request, pk: int) -> Response:
         """Saves the environments, stages and bake times, without the releases."""
         train = self.get_train(pk)
         fields = self.validate_body(serializers.TrainNameSerializer)
         return Response(_serialize([save_template(train, **fields, by=self.caller)])[0], status=201)
 
-
-class TemplatesView(TemplateEndpoint):
-    """``release-train-templates/``."""
-
-    queryset = TrainTemplate.objects.none()
-
-    @api_operation(
-        TAG,
-        "List release train templates",
-        name="release_train_templates_list",
-        response=serializers.TrainTemplateSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List release train templates")
+    def list(self, request: Request) -> Response:
         """Returns the templates of which you can view every project, newest first."""
         templates = self.filter_queryset(TrainTemplate.objects.visible_to(self.caller))
         return self.get_paginated_response(_serialize(self.paginate_queryset(templates) or []))
 
-
-class TemplateView(TemplateEndpoint):
-    """``release-train-templates/{id}/``."""
-
-    @api_operation(
-        TAG,
-        "Get a release train template",
-        name="release_train_templates_retrieve",
-        response=serializers.TrainTemplateSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a release train template")
+    def retrieve(self, request: Request, pk: int) -> Response:
         """Requires access to every project in the template."""
         return Response(_serialize([self.get_template(pk)])[0])
 
-    @api_operation(
-        TAG,
-        "Delete a release train template",
-        name="release_train_templates_delete",
-        status=204,
-        scope=Scope.CHANGES,
-    )
-    def delete(self, request: Request, pk: int) -> Response:
+    @Delete("Delete a release train template", name="release_train_templates_delete", status=204)
+    def destroy(self, request: Request, pk: int) -> Response:
         """Only the user who saved the template, or an administrator, can delete it."""
         delete_template(self.get_template(pk), by=self.caller)
         return Response(status=204)
 
-
-class StartTemplateView(TemplateEndpoint):
-    """``release-train-templates/{id}/start/``."""
-
-    @api_operation(
-        TAG,
+    @Post(
         "Start a release train from a template",
-        name="release_train_templates_start",
         body=serializers.TrainFromTemplateSerializer,
         response=serializers.ReleaseTrainSerializer,
         status=201,
-        scope=Scope.CHANGES,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def start(self, request: Request, pk: int) -> Response:
         """Submits a change request for each environment. Requires `submit_change` in all of them."""
         template = self.get_template(pk)
         fields = self.validate_body(serializers.TrainFromTemplateSerializer)
@@ -136,6 +97,10 @@ class StartTemplateView(TemplateEndpoint):
             for stage in template.stages
         ]
         return self.respond(create_train(**fields, stages=stages, by=self.caller), 201)
+
+    def get_template(self, pk: int) -> TrainTemplate:
+        templates = TrainTemplate.objects.visible_to(self.caller)
+        return get_or_not_found(templates.filter(pk=pk), f"no release train template {pk}")
 
 
 def _choose_releases(template: TrainTemplate, versions: dict[str, str]) -> dict[int, NewRequest]:

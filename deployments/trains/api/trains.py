@@ -1,16 +1,16 @@
 """API views to create, read, approve and operate release trains."""
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 from django_filters import rest_framework as filters
 from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.accounts.reauthentication import get_reauthentication_method
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Environment
 from catalog.models import TokenScope as Scope
@@ -23,13 +23,9 @@ from deployments.trains.overview import load_overviews
 from deployments.trains.states import TrainState
 from releases.models import Release
 
-TAG: Final = "release trains"
 
-
-class TrainEndpoint(BaseApiView):
+class BaseTrainViewSet(BaseViewSet):
     """Base class for views that read or return trains."""
-
-    required_scope = Scope.CHANGES
 
     def get_train(self, pk: int) -> ReleaseTrain:
         trains = ReleaseTrain.objects.visible_to(self.caller).select_related("created_by")
@@ -60,19 +56,16 @@ class TrainFilter(filters.FilterSet):
     state = filters.ChoiceFilter(choices=TrainState.choices)
 
 
-class TrainsView(TrainEndpoint):
-    """``release-trains/``."""
+class TrainViewSet(BaseTrainViewSet):
+    """Release trains and their members."""
 
-    queryset = ReleaseTrain.objects.none()
+    tag = "release trains"
+    required_scope = Scope.CHANGES
+    serializer_class = serializers.ReleaseTrainSerializer
     filterset_class = TrainFilter
 
-    @api_operation(
-        TAG,
-        "List release trains",
-        name="release_trains_list",
-        response=serializers.ReleaseTrainSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List release trains")
+    def list(self, request: Request) -> Response:
         """Returns the trains in which you can view at least one change request, newest first."""
         trains = ReleaseTrain.objects.visible_to(self.caller).select_related("created_by")
         overviews = load_overviews(
@@ -82,16 +75,8 @@ class TrainsView(TrainEndpoint):
             serializers.ReleaseTrainSerializer(overviews, many=True).data
         )
 
-    @api_operation(
-        TAG,
-        "Create a release train",
-        name="release_trains_create",
-        body=serializers.NewTrainSerializer,
-        response=serializers.ReleaseTrainSerializer,
-        status=201,
-        scope=Scope.CHANGES,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a release train", body=serializers.NewTrainSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """The first stage starts as soon as its change requests are approved.
 
         For each change request, you must be its requester or have `deploy_to_environment`.
@@ -110,42 +95,18 @@ class TrainsView(TrainEndpoint):
         ]
         return self.respond(create_train(**fields, stages=specs, by=self.caller), 201)
 
-    def _resolve(self, entry: dict[str, Any]) -> NewRequest:
-        try:
-            environment = self.get_environment(entry["project"], entry["environment"])
-        except NotFound as error:
-            raise InvalidInput.for_field("stages", error.message) from error
-        return NewRequest(find_release(environment, entry["release"], field="stages"), environment)
-
-
-class TrainView(TrainEndpoint):
-    """``release-trains/{id}/``."""
-
-    @api_operation(
-        TAG,
-        "Get a release train",
-        name="release_trains_retrieve",
-        response=serializers.ReleaseTrainSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a release train")
+    def retrieve(self, request: Request, pk: int) -> Response:
         """Change requests in projects that you cannot view are only counted."""
         return self.respond(self.get_train(pk))
 
-
-class ApproveTrainView(TrainEndpoint):
-    """``release-trains/{id}/approve/``."""
-
-    required_scope = Scope.APPROVE
-
-    @api_operation(
-        TAG,
+    @Post(
         "Approve members of a release train",
-        name="release_trains_approve",
         body=serializers.TrainApprovalsSerializer,
         response=serializers.TrainApprovalResultsSerializer,
         scope=Scope.APPROVE,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def approve(self, request: Request, pk: int) -> Response:
         """Records an ordinary approval for each listed change request.
 
         Some may succeed while others fail, so check `approved` in each result.
@@ -163,95 +124,52 @@ class ApproveTrainView(TrainEndpoint):
         )
         return Response(serializers.TrainApprovalResultsSerializer({"results": results}).data)
 
-
-def _train_operation(name: str, summary: str, body: type[StrictSerializer]) -> Callable[[Any], Any]:
-    return api_operation(
-        TAG,
-        summary,
-        name=f"release_trains_{name}",
-        body=body,
-        response=serializers.ReleaseTrainSerializer,
-        scope=Scope.CHANGES,
-    )
-
-
-class PauseTrainView(TrainEndpoint):
-    """``release-trains/{id}/pause/``."""
-
-    @_train_operation("pause", "Pause a release train", serializers.TrainReasonSerializer)
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Pause a release train", body=serializers.TrainReasonSerializer)
+    def pause(self, request: Request, pk: int) -> Response:
         """Holds the change requests that have not started. Deployments in progress continue."""
         return self.perform(control.pause_train, pk, serializers.TrainReasonSerializer)
 
-
-class ResumeTrainView(TrainEndpoint):
-    """``release-trains/{id}/resume/``."""
-
-    @_train_operation("resume", "Resume a release train", serializers.TrainReasonSerializer)
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Resume a release train", body=serializers.TrainReasonSerializer)
+    def resume(self, request: Request, pk: int) -> Response:
         """Continues a paused or stopped train. Returns 409 while a member still fails a check."""
         return self.perform(control.resume_train, pk, serializers.TrainReasonSerializer)
 
-
-class RescheduleTrainView(TrainEndpoint):
-    """``release-trains/{id}/reschedule/``."""
-
-    @_train_operation(
-        "reschedule", "Reschedule a release train", serializers.TrainScheduleSerializer
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Reschedule a release train", body=serializers.TrainScheduleSerializer)
+    def reschedule(self, request: Request, pk: int) -> Response:
         """Sets the earliest start of the waiting change requests. Their approvals stay valid."""
         return self.perform(control.reschedule_train, pk, serializers.TrainScheduleSerializer)
 
-
-class CancelTrainView(TrainEndpoint):
-    """``release-trains/{id}/cancel/``."""
-
-    @_train_operation("cancel", "Cancel a release train", serializers.TrainCancelSerializer)
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Cancel a release train", body=serializers.TrainCancelSerializer)
+    def cancel(self, request: Request, pk: int) -> Response:
         """Withdraws the change requests that have not started. Deployed ones stay deployed."""
         return self.perform(control.cancel_train, pk, serializers.TrainCancelSerializer)
 
-
-class RollBackTrainView(TrainEndpoint):
-    """``release-trains/{id}/rollback/``."""
-
-    @_train_operation("rollback", "Roll back a release train", serializers.TrainRollbackSerializer)
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Roll back a release train", body=serializers.TrainRollbackSerializer)
+    def rollback(self, request: Request, pk: int) -> Response:
         """Withdraws the waiting change requests and submits rollbacks in your name, last stage first."""
         return self.perform(control.roll_back_train, pk, serializers.TrainRollbackSerializer)
 
-
-class SkipTrainView(TrainEndpoint):
-    """``release-trains/{id}/skip/``."""
-
-    @_train_operation(
-        "skip", "Skip a member of a release train", serializers.TrainMemberNumberSerializer
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Skip a member of a release train", body=serializers.TrainMemberNumberSerializer)
+    def skip(self, request: Request, pk: int) -> Response:
         """Lets the train or its rollback continue without the member. A waiting one is withdrawn."""
         return self.perform(members.skip_member, pk, serializers.TrainMemberNumberSerializer)
 
-
-class RetryTrainView(TrainEndpoint):
-    """``release-trains/{id}/retry/``."""
-
-    @_train_operation(
-        "retry", "Retry a member of a release train", serializers.TrainMemberNumberSerializer
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Retry a member of a release train", body=serializers.TrainMemberNumberSerializer)
+    def retry(self, request: Request, pk: int) -> Response:
         """Replaces a member that ended with a new change request for the same release."""
         return self.perform(members.retry_member, pk, serializers.TrainMemberNumberSerializer)
 
-
-class StartTrainMemberView(TrainEndpoint):
-    """``release-trains/{id}/start/``."""
-
-    @_train_operation(
-        "start",
+    @Post(
         "Start a change request that a canceled train kept",
-        serializers.TrainMemberNumberSerializer,
+        body=serializers.TrainMemberNumberSerializer,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def start(self, request: Request, pk: int) -> Response:
         """Needs `deploy_to_environment`. Returns 409 until the earlier stages have finished."""
         return self.perform(members.start_member, pk, serializers.TrainMemberNumberSerializer)
+
+    def _resolve(self, entry: dict[str, Any]) -> NewRequest:
+        try:
+            environment = self.get_environment(entry["project"], entry["environment"])
+        except NotFound as error:
+            raise InvalidInput.for_field("stages", error.message) from error
+        return NewRequest(find_release(environment, entry["release"], field="stages"), environment)
