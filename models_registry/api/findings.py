@@ -7,10 +7,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Get, Post, Put
 from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH, resolve_model_finding
 from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.models import Finding, FindingKind, FindingState
@@ -62,39 +61,22 @@ class FindingFilter(filters.FilterSet):
     environment = filters.CharFilter("environment__name", "now_or_formerly")
 
 
-class FindingsView(BaseApiView):
-    """``projects/{slug}/model-findings/``."""
+class ModelFindingViewSet(BaseViewSet):
+    """The findings on the models of a project."""
 
-    queryset = Finding.objects.none()
+    tag = "model findings"
+    serializer_class = FindingSerializer
     filterset_class = FindingFilter
 
-    @api_operation(
-        "model findings",
-        "List model findings",
-        name="model_findings_list",
-        response=FindingSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List model findings")
+    def list(self, request: Request, slug: str) -> Response:
         """Returns changes made in MLflow outside Gatehouse, newest first."""
         rows = Finding.objects.filter(model__registry__project=self.get_project(slug))
         related = rows.select_related("model__registry__project", "version", "environment")
         return self.list_response(related, FindingSerializer)
 
-
-class ResolveFindingView(BaseApiView):
-    """``model-findings/{id}/settle/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "model findings",
-        "Resolve a finding",
-        name="model_findings_settle",
-        body=SettlementSerializer,
-        response=FindingSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Resolve a finding", name="model_findings_settle", body=SettlementSerializer)
+    def resolve(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Does not undo the change in MLflow."""
         visible = Finding.objects.for_models().visible_to(self.caller).filter(pk=pk)
         finding = get_or_not_found(visible, f"no model finding {pk}")
@@ -104,33 +86,23 @@ class ResolveFindingView(BaseApiView):
         return Response(FindingSerializer(resolved).data)
 
 
-class ModelAliasView(BaseApiView):
-    """``projects/{slug}/environments/{name}/model-alias/``."""
+class ModelAliasViewSet(BaseViewSet):
+    """The model alias of an environment."""
 
-    required_scope = Scope.ADMIN
+    tag = "model registries"
+    operation_prefix = "model_alias"
+    serializer_class = AliasSerializer
 
-    @api_operation(
-        "model registries",
-        "Get an environment's model alias",
-        name="model_alias_read",
-        response=AliasSerializer,
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("Get an environment's model alias")
+    def read(self, request: Request, slug: str, name: str) -> Response:
         """Returns the configured alias or the default."""
         environment = self.get_environment(slug, name)
         return Response(
             {"environment": environment.name, "alias": get_environment_alias(environment)}
         )
 
-    @api_operation(
-        "model registries",
-        "Set an environment's model alias",
-        name="model_alias_choose",
-        body=WantedAliasSerializer,
-        response=AliasSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request, slug: str, name: str) -> Response:
+    @Put("Set an environment's model alias", body=WantedAliasSerializer)
+    def choose(self, request: Request, slug: str, name: str) -> Response:
         """Requires ``manage_project``. Aliases already set in MLflow are unchanged."""
         environment = self.get_environment(slug, name)
         chosen = set_environment_alias(

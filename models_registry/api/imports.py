@@ -7,9 +7,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope as Scope
 from models_registry.actions.request_model_sync import request_model_sync
 from models_registry.sync.lookup import ImportState, get_import_status
@@ -35,22 +34,22 @@ class ModelImportSerializer(serializers.Serializer[Any]):
     )
 
 
-class ModelImportView(BaseApiView):
-    """``projects/{slug}/model-import/``."""
+class ModelImportViewSet(BaseViewSet):
+    """The import of one model version."""
 
+    tag = "models"
+    operation_prefix = "model_import"
     required_scope = Scope.RELEASES
+    serializer_class = ModelImportSerializer
 
-    @api_operation(
-        "models",
+    @Get(
         "Get the import status of a model version",
-        name="model_import_read",
-        response=ModelImportSerializer,
         parameters=[
             OpenApiParameter("model", str, required=True),
             OpenApiParameter("version", int, required=True),
         ],
     )
-    def get(self, request: Request, slug: str) -> Response:
+    def read(self, request: Request, slug: str) -> Response:
         """Finds the version by its name and number in the registry."""
         project = self.get_project(slug)
         query = NewModelImportSerializer(data=request.query_params.dict())
@@ -59,16 +58,13 @@ class ModelImportView(BaseApiView):
         status = get_import_status(project, fields["model"], fields["version"])
         return Response(ModelImportSerializer(status).data)
 
-    @api_operation(
-        "models",
+    @Post(
         "Import a model version now",
         name="model_import_request",
         body=NewModelImportSerializer,
-        response=ModelImportSerializer,
         status=202,
-        scope=Scope.RELEASES,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def create(self, request: Request, slug: str) -> Response:
         """Requires ``seal_release``. Syncs the model. Poll with GET while the state is ``pending``."""
         project = self.get_project(slug)
         fields = self.validate_body(NewModelImportSerializer)

@@ -8,8 +8,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import TokenScope
 from models_registry.actions.request_metric_refresh import request_metric_refresh
 from models_registry.models import (
@@ -203,26 +203,21 @@ class ModelVersionFilter(filters.FilterSet):
     commit = filters.CharFilter("git_commit")
 
 
-class ModelsView(BaseApiView):
-    """``projects/{slug}/models/``."""
+class RegisteredModelViewSet(BaseViewSet):
+    """Registered models."""
 
-    queryset = RegisteredModel.objects.none()
+    tag = "models"
+    serializer_class = ModelSerializer
     filterset_class = ModelFilter
 
-    @api_operation(
-        "models", "List a project's models", name="models_list", response=ModelSerializer(many=True)
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's models")
+    def list(self, request: Request, slug: str) -> Response:
         """Returns the models as of the last sync, including those deleted in the registry."""
         rows = RegisteredModel.objects.filter(registry__project=self.get_project(slug))
         return self.list_response(_annotate_models(rows), ModelSerializer)
 
-
-class ModelView(BaseApiView):
-    """``models/{id}/``."""
-
-    @api_operation("models", "Get a model", name="models_read", response=OneModelSerializer)
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a model", response=OneModelSerializer)
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the model as of the last sync."""
         rows = _annotate_models(RegisteredModel.objects.visible_to(self.caller))
         return Response(
@@ -230,19 +225,16 @@ class ModelView(BaseApiView):
         )
 
 
-class ModelVersionsView(BaseApiView):
-    """``models/{id}/versions/``."""
+class ModelVersionViewSet(BaseViewSet):
+    """The versions of a model."""
 
-    queryset = ModelVersion.objects.none()
+    tag = "models"
+    operation_prefix = "model_versions"
+    serializer_class = ModelVersionSerializer
     filterset_class = ModelVersionFilter
 
-    @api_operation(
-        "models",
-        "List the versions of a model",
-        name="model_versions_list",
-        response=ModelVersionSummarySerializer(many=True),
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("List the versions of a model", response=ModelVersionSummarySerializer(many=True))
+    def list(self, request: Request, pk: int) -> Response:
         """Newest first."""
         model = get_or_not_found(
             RegisteredModel.objects.visible_to(self.caller).filter(pk=pk), f"no model {pk}"
@@ -250,42 +242,22 @@ class ModelVersionsView(BaseApiView):
         rows = ModelVersion.objects.filter(model=model).select_related("model", "artifact_version")
         return self.list_response(rows, ModelVersionSummarySerializer)
 
-
-class ModelVersionView(BaseApiView):
-    """``model-versions/{id}/``."""
-
-    @api_operation(
-        "models", "Get a model version", name="model_versions_read", response=ModelVersionSerializer
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a model version")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the import snapshot: run, parameters, metrics, datasets, source and files."""
         return Response(ModelVersionSerializer(self.get_version(pk)).data)
+
+    @Post("Read a model version's metrics again", status=202, scope=TokenScope.ARTIFACTS)
+    def refresh(self, request: Request, pk: int) -> Response:
+        """Requires ``add_evidence``. Poll the version until ``metrics_read_at`` changes."""
+        version = self.get_version(pk)
+        request_metric_refresh(version, by=self.caller)
+        return Response(ModelVersionSerializer(version).data, status=202)
 
     def get_version(self, pk: int) -> ModelVersion:
         rows = ModelVersion.objects.visible_to(self.caller).filter(pk=pk)
         related = rows.select_related("model__registry__project", "artifact_version")
         return get_or_not_found(related, f"no model version {pk}")
-
-
-class RefreshMetricsView(ModelVersionView):
-    """``model-versions/{id}/refresh/``."""
-
-    http_method_names = ["post", "options"]
-    required_scope = TokenScope.ARTIFACTS
-
-    @api_operation(
-        "models",
-        "Read a model version's metrics again",
-        name="model_versions_refresh",
-        response=ModelVersionSerializer,
-        status=202,
-        scope=TokenScope.ARTIFACTS,
-    )
-    def post(self, request: Request, pk: int) -> Response:
-        """Requires ``add_evidence``. Poll the version until ``metrics_read_at`` changes."""
-        version = self.get_version(pk)
-        request_metric_refresh(version, by=self.caller)
-        return Response(ModelVersionSerializer(version).data, status=202)
 
 
 def _annotate_models(rows: QuerySet[RegisteredModel]) -> QuerySet[RegisteredModel]:

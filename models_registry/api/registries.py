@@ -8,10 +8,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import StrictCharField, StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
@@ -110,34 +109,21 @@ class RegistryFilter(filters.FilterSet):
         fields = ["name", "is_active"]
 
 
-class RegistriesView(BaseApiView):
-    """``projects/{slug}/model-registries/``."""
+class RegistryViewSet(BaseViewSet):
+    """The model registries of a project."""
 
-    queryset = Registry.objects.none()
+    tag = "model registries"
+    serializer_class = RegistrySerializer
     filterset_class = RegistryFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "model registries",
-        "List a project's model registries",
-        name="model_registries_list",
-        response=RegistrySerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's model registries")
+    def list(self, request: Request, slug: str) -> Response:
         """Includes the sync status of each registry."""
         rows = Registry.objects.filter(project=self.get_project(slug))
         return self.list_response(rows.select_related("project", "sync"), RegistrySerializer)
 
-    @api_operation(
-        "model registries",
-        "Add a model registry",
-        name="model_registries_create",
-        body=NewRegistrySerializer,
-        response=RegistrySerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Add a model registry", body=NewRegistrySerializer, status=201)
+    def create(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``. Queues the first sync."""
         project = self.get_project(slug)
         fields = self.validate_body(NewRegistrySerializer)
@@ -145,31 +131,13 @@ class RegistriesView(BaseApiView):
         registry = create_registry(project, name, RegistrySpec(**fields), kind=kind, by=self.caller)
         return Response(RegistrySerializer(registry).data, status=201)
 
-
-class RegistryView(BaseApiView):
-    """``model-registries/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "model registries",
-        "Get a model registry",
-        name="model_registries_read",
-        response=RegistrySerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a model registry")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the sync status."""
         return Response(RegistrySerializer(self._get_registry(pk)).data)
 
-    @api_operation(
-        "model registries",
-        "Update a model registry",
-        name="model_registries_change",
-        body=RegistryChangeSerializer,
-        response=RegistrySerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
+    @Patch("Update a model registry", body=RegistryChangeSerializer)
+    def change(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Imported models are kept even if they no longer match the patterns."""
         registry = self._get_registry(pk)
         current = {name: getattr(registry, name) for name in REGISTRY_SETTINGS}
@@ -177,25 +145,12 @@ class RegistryView(BaseApiView):
         change_registry(registry, RegistrySpec(**{**current, **changes}), by=self.caller)
         return Response(RegistrySerializer(self._get_registry(pk)).data)
 
-    def _get_registry(self, pk: int) -> Registry:
-        rows = Registry.objects.visible_to(self.caller).select_related("project", "sync")
-        return get_or_not_found(rows.filter(pk=pk), f"no model registry {pk}")
-
-
-class SyncNowView(RegistryView):
-    """``model-registries/{id}/sync/``."""
-
-    http_method_names = ["post", "options"]
-
-    @api_operation(
-        "model registries",
-        "Sync a registry now",
-        name="model_registries_sync",
-        response=RegistrySerializer,
-        status=202,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Sync a registry now", status=202)
+    def sync(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Poll the registry for progress."""
         request_sync(self._get_registry(pk), by=self.caller)
         return Response(RegistrySerializer(self._get_registry(pk)).data, status=202)
+
+    def _get_registry(self, pk: int) -> Registry:
+        rows = Registry.objects.visible_to(self.caller).select_related("project", "sync")
+        return get_or_not_found(rows.filter(pk=pk), f"no model registry {pk}")

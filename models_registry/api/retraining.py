@@ -7,14 +7,14 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictIntegerField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post
 from catalog.models import TokenScope as Scope
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import (
@@ -161,39 +161,41 @@ class RetrainingFilter(filters.FilterSet):
     model = filters.CharFilter("model__name")
 
 
-class TriggersView(BaseApiView):
-    """``projects/{slug}/retraining-triggers/``."""
+class TriggerViewSet(BaseViewSet):
+    """The retraining triggers of a project."""
 
-    queryset = RetrainingTrigger.objects.none()
-    required_scope = Scope.ADMIN
+    tag = "retraining"
+    operation_prefix = "retraining_triggers"
+    serializer_class = TriggerSerializer
 
-    @api_operation(
-        "retraining",
-        "List a project's retraining triggers",
-        name="retraining_triggers_list",
-        response=TriggerSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's retraining triggers")
+    def list(self, request: Request, slug: str) -> Response:
         """Returns the project's default trigger and the triggers of individual models."""
         rows = RetrainingTrigger.objects.filter(project=self.get_project(slug))
         return self.list_response(rows.select_related("project", "model"), TriggerSerializer)
 
-    @api_operation(
-        "retraining",
-        "Create a retraining trigger",
-        name="retraining_triggers_create",
-        body=NewTriggerSerializer,
-        response=TriggerSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Create a retraining trigger", body=NewTriggerSerializer, status=201)
+    def create(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
         project = self.get_project(slug)
         fields = self.validate_body(NewTriggerSerializer)
         model = self._model(fields.pop("model", None))
         trigger = create_trigger(project, model, TriggerSpec(**fields), by=self.caller)
         return Response(TriggerSerializer(trigger).data, status=201)
+
+    @Get("Get a retraining trigger")
+    def read(self, request: Request, pk: int) -> Response:
+        """Does not include the secret's value, which Gatehouse does not store."""
+        return Response(TriggerSerializer(self._visible(pk)).data)
+
+    @Patch("Update a retraining trigger", body=TriggerChangeSerializer)
+    def change(self, request: Request, pk: int) -> Response:
+        """Requires ``manage_project``. ``is_active: false`` disables the trigger. Open requests continue."""
+        trigger = self._visible(pk)
+        current = {name: getattr(trigger, name) for name in TRIGGER_FIELDS}
+        changes = self.validate_body(TriggerChangeSerializer, partial=True)
+        update_retraining_trigger(trigger, TriggerSpec(**{**current, **changes}), by=self.caller)
+        return Response(TriggerSerializer(self._visible(pk)).data)
 
     def _model(self, pk: int | None) -> RegisteredModel | None:
         if pk is None:
@@ -206,77 +208,32 @@ class TriggersView(BaseApiView):
             )
         return model
 
-
-class TriggerView(BaseApiView):
-    """``retraining-triggers/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "retraining",
-        "Get a retraining trigger",
-        name="retraining_triggers_read",
-        response=TriggerSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
-        """Does not include the secret's value, which Gatehouse does not store."""
-        return Response(TriggerSerializer(self._visible(pk)).data)
-
-    @api_operation(
-        "retraining",
-        "Update a retraining trigger",
-        name="retraining_triggers_change",
-        body=TriggerChangeSerializer,
-        response=TriggerSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
-        """Requires ``manage_project``. ``is_active: false`` disables the trigger. Open requests continue."""
-        trigger = self._visible(pk)
-        current = {name: getattr(trigger, name) for name in TRIGGER_FIELDS}
-        changes = self.validate_body(TriggerChangeSerializer, partial=True)
-        update_retraining_trigger(trigger, TriggerSpec(**{**current, **changes}), by=self.caller)
-        return Response(TriggerSerializer(self._visible(pk)).data)
-
     def _visible(self, pk: int) -> RetrainingTrigger:
         rows = RetrainingTrigger.objects.visible_to(self.caller).select_related("project", "model")
         return get_or_not_found(rows.filter(pk=pk), f"no retraining trigger {pk}")
 
 
-class RetrainingsView(BaseApiView):
-    """``projects/{slug}/retraining-requests/``."""
+class RetrainingViewSet(BaseViewSet):
+    """Retraining requests."""
 
-    queryset = RetrainingRequest.objects.none()
+    tag = "retraining"
+    operation_prefix = "retraining_requests"
+    serializer_class = RetrainingSerializer
     filterset_class = RetrainingFilter
 
-    @api_operation(
-        "retraining",
-        "List a project's retraining requests",
-        name="retraining_requests_list",
-        response=RetrainingSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's retraining requests")
+    def list(self, request: Request, slug: str) -> Response:
         """Newest first."""
         rows = RetrainingRequest.objects.filter(model__registry__project=self.get_project(slug))
         return self.list_response(with_relations(rows), RetrainingSerializer)
 
-
-class ModelRetrainingsView(BaseApiView):
-    """``models/{id}/retraining-requests/``."""
-
-    required_scope = Scope.ARTIFACTS
-    http_method_names = ["post", "options"]
-
-    @api_operation(
-        "retraining",
+    @Post(
         "Request retraining of a model",
-        name="retraining_requests_create",
         body=NewRetrainingSerializer,
-        response=RetrainingSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def create(self, request: Request, pk: int) -> Response:
         """Requires ``register_artifact`` or ``manage_project``.
 
         A model can have one open request, followed by a cooldown.
@@ -288,67 +245,32 @@ class ModelRetrainingsView(BaseApiView):
         retraining = request_retraining(model, **fields, for_monitor=for_monitor, by=self.caller)
         return Response(RetrainingSerializer(retraining).data, status=201)
 
-
-class RetrainingView(BaseApiView):
-    """``retraining-requests/{id}/``."""
-
-    @api_operation(
-        "retraining",
-        "Get a retraining request",
-        name="retraining_requests_read",
-        response=RetrainingSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a retraining request")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the status of the run."""
         return Response(RetrainingSerializer(self._visible(pk)).data)
 
-    def _visible(self, pk: int) -> RetrainingRequest:
-        rows = RetrainingRequest.objects.visible_to(self.caller).filter(pk=pk)
-        return get_or_not_found(with_relations(rows), f"no retraining request {pk}")
-
-
-class WithdrawView(RetrainingView):
-    """``retraining-requests/{id}/withdraw/``."""
-
-    required_scope = Scope.ARTIFACTS
-    http_method_names = ["post", "options"]
-
-    @api_operation(
-        "retraining",
-        "Withdraw a retraining request",
-        name="retraining_requests_withdraw",
-        body=RetrainingWithdrawalSerializer,
-        response=RetrainingSerializer,
-        scope=Scope.ARTIFACTS,
+    @Post(
+        "Withdraw a retraining request", body=RetrainingWithdrawalSerializer, scope=Scope.ARTIFACTS
     )
-    def post(self, request: Request, pk: int) -> Response:
+    def withdraw(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project`` unless you are the requester. A run that already started continues."""
         withdraw_retraining(
             self._visible(pk), **self.validate_body(RetrainingWithdrawalSerializer), by=self.caller
         )
         return Response(RetrainingSerializer(self._visible(pk)).data)
 
-
-class VerifyRetrainingStartView(RetrainingView):
-    """``retraining-requests/{id}/clear/``."""
-
-    required_scope = Scope.ARTIFACTS
-    http_method_names = ["post", "options"]
-
-    @api_operation(
-        "retraining",
-        "Report whether a training run started",
-        name="retraining_requests_clear",
-        body=ClearingSerializer,
-        response=RetrainingSerializer,
-        scope=Scope.ARTIFACTS,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Report whether a training run started", body=ClearingSerializer, scope=Scope.ARTIFACTS)
+    def clear(self, request: Request, pk: int) -> Response:
         """For a request in state ``unclear``. Requires ``register_artifact`` or ``manage_project``."""
         verify_retraining_start(
             self._visible(pk), **self.validate_body(ClearingSerializer), by=self.caller
         )
         return Response(RetrainingSerializer(self._visible(pk)).data)
+
+    def _visible(self, pk: int) -> RetrainingRequest:
+        rows = RetrainingRequest.objects.visible_to(self.caller).filter(pk=pk)
+        return get_or_not_found(with_relations(rows), f"no retraining request {pk}")
 
 
 def with_relations(rows: RetrainingQuerySet) -> RetrainingQuerySet:

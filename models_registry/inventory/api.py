@@ -1,6 +1,6 @@
 """API for the model inventory."""
 
-from typing import Any, Final
+from typing import Any
 
 from django.urls import path
 from django_filters import rest_framework as filters
@@ -8,21 +8,18 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import (
     RelatedNamesField,
     StrictCharField,
     StrictChoiceField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Patch, Post
 from catalog.models import RiskTier, User
-from catalog.models import TokenScope as Scope
 from models_registry.inventory.actions.save_record import save_inventory_record
 from models_registry.inventory.editing import MAX_DEPENDENCIES, PERSON_FIELDS, find_person
 from models_registry.inventory.models import InventoryModel, InventoryModelQuerySet, Lifecycle
-
-_TAG: Final = "model inventory"
 
 
 class InventoryModelSerializer(serializers.Serializer[Any]):
@@ -88,32 +85,20 @@ def _resolve_people(fields: dict[str, Any]) -> dict[str, Any]:
     return fields | {key: find_person(key, fields[key]) for key in PERSON_FIELDS if key in fields}
 
 
-class InventoryModelsView(BaseApiView):
-    """``model-inventory/``."""
+class InventoryModelViewSet(BaseViewSet):
+    """The records of the model inventory."""
 
-    queryset = InventoryModel.objects.none()
+    tag = "model inventory"
+    serializer_class = InventoryModelSerializer
     filterset_class = InventoryModelFilter
 
-    @api_operation(
-        _TAG,
-        "List inventory records",
-        name="model_inventory_list",
-        response=InventoryModelSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List inventory records")
+    def list(self, request: Request) -> Response:
         """Returns the records of all projects that you can view, newest first."""
         return self.list_response(_get_records(self.caller), InventoryModelSerializer)
 
-    @api_operation(
-        _TAG,
-        "Add a model to the inventory",
-        name="model_inventory_create",
-        body=NewInventoryModelSerializer,
-        response=InventoryModelSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Add a model to the inventory", body=NewInventoryModelSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires ``edit_model_card`` or ``manage_project``.
 
         Also completes a record that Gatehouse created for a new model, if nobody has edited it.
@@ -125,32 +110,13 @@ class InventoryModelsView(BaseApiView):
         )
         return Response(InventoryModelSerializer(row).data, status=201)
 
-
-class InventoryModelView(BaseApiView):
-    """``model-inventory/{id}/``."""
-
-    def _get_record(self, pk: int) -> InventoryModel:
-        return get_or_not_found(_get_records(self.caller).with_id(pk), f"no inventory record {pk}")
-
-    @api_operation(
-        _TAG,
-        "Get an inventory record",
-        name="model_inventory_read",
-        response=InventoryModelSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get an inventory record")
+    def read(self, request: Request, pk: int) -> Response:
         """Returns the record."""
         return Response(InventoryModelSerializer(self._get_record(pk)).data)
 
-    @api_operation(
-        _TAG,
-        "Update an inventory record",
-        name="model_inventory_update",
-        body=InventoryModelChangeSerializer,
-        response=InventoryModelSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
+    @Patch("Update an inventory record", body=InventoryModelChangeSerializer)
+    def update(self, request: Request, pk: int) -> Response:
         """Requires ``edit_model_card`` or ``manage_project``.
 
         Lowering the risk tier, ending a retirement or replacing yourself as the owner needs a
@@ -161,8 +127,11 @@ class InventoryModelView(BaseApiView):
         saved = save_inventory_record(row.project, row.name, fields, by=self.caller)
         return Response(InventoryModelSerializer(saved).data)
 
+    def _get_record(self, pk: int) -> InventoryModel:
+        return get_or_not_found(_get_records(self.caller).with_id(pk), f"no inventory record {pk}")
+
 
 urlpatterns = [
-    path("model-inventory/", InventoryModelsView.as_view()),
-    path("model-inventory/<int:pk>/", InventoryModelView.as_view()),
+    path("model-inventory/", InventoryModelViewSet.as_route("list", "create")),
+    path("model-inventory/<int:pk>/", InventoryModelViewSet.as_route("read", "update")),
 ]
