@@ -4,7 +4,6 @@ from typing import Any
 
 from django.http import HttpResponse
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -34,9 +33,9 @@ from catalog.api.strict import (
     StrictDateTimeField,
     StrictSerializer,
 )
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.errors import InvalidInput, NotFound, NotPermitted
 from catalog.models import Project, User
-from catalog.models import TokenScope as Scope
 
 _MAX_DECISIONS = 10_000
 
@@ -174,33 +173,27 @@ class AccessView(BaseApiView):
         return Response(AccessSerializer(result).data)
 
 
-class ReviewsView(BaseApiView):
-    """``projects/{slug}/access-reviews/``."""
+class AccessReviewViewSet(BaseViewSet):
+    """The access reviews of a project."""
 
-    queryset = AccessReview.objects.none()
+    tag = "access"
+    operation_prefix = "access_reviews"
+    serializer_class = ReviewWithDocumentSerializer
 
-    @api_operation(
-        "access",
-        "List a project's access reviews",
-        name="access_reviews_list",
-        response=AccessReviewSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's access reviews", response=AccessReviewSerializer(many=True))
+    def list(self, request: Request, slug: str) -> Response:
         """Newest first. Requires ``view_audit`` or ``manage_members`` in the project."""
         project = _get_project(slug, self.caller)
         rows = AccessReview.objects.filter(project=project).select_related("project", "owner")
         return self.list_response(rows.defer("document"), AccessReviewSerializer)
 
-    @api_operation(
-        "access",
+    @Post(
         "Start an access review",
-        name="access_reviews_open",
         body=NewReviewSerializer,
         response=AccessReviewSerializer,
         status=201,
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def open(self, request: Request, slug: str) -> Response:
         """The caller and the owner need ``manage_members``. A project can have one open review."""
         project = self.get_project(slug)
         payload = self.validate_body(NewReviewSerializer)
@@ -212,33 +205,13 @@ class ReviewsView(BaseApiView):
         )
         return Response(AccessReviewSerializer(review).data, status=201)
 
-
-class ReviewView(BaseApiView):
-    """``access-reviews/{id}/``."""
-
-    @api_operation(
-        "access",
-        "Get an access review",
-        name="access_reviews_read",
-        response=ReviewWithDocumentSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get an access review")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the signed document, or the current document if the review is open."""
         return _build_review_response(_get_review(pk, self.caller))
 
-
-class ReviewDecideView(BaseApiView):
-    """``access-reviews/{id}/decide/``."""
-
-    @api_operation(
-        "access",
-        "Keep or revoke access grants",
-        name="access_reviews_decide",
-        body=AccessDecisionsSerializer,
-        response=ReviewWithDocumentSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Keep or revoke access grants", body=AccessDecisionsSerializer)
+    def decide(self, request: Request, pk: int) -> Response:
         """Requires ``manage_members``. You cannot review your own access. Revocation is immediate."""
         review = _get_review(pk, self.caller)
         payload = self.validate_body(AccessDecisionsSerializer)["decisions"]
@@ -249,19 +222,8 @@ class ReviewDecideView(BaseApiView):
         refused = record_access_decisions(review, decisions, by=self.caller)
         return _build_review_response(review, refused)
 
-
-class ReviewSignView(BaseApiView):
-    """``access-reviews/{id}/sign/``."""
-
-    @api_operation(
-        "access",
-        "Sign an access review",
-        name="access_reviews_sign",
-        body=AccessSignatureSerializer,
-        response=ReviewWithDocumentSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Sign an access review", body=AccessSignatureSerializer)
+    def sign(self, request: Request, pk: int) -> Response:
         """Only the owner can sign, after all grants are decided and all revocations applied.
 
         Returns 409 if access has changed in the meantime.
@@ -272,18 +234,8 @@ class ReviewSignView(BaseApiView):
         )
         return _build_review_response(signed)
 
-
-class ReviewCsvView(BaseApiView):
-    """``access-reviews/{id}/csv/``."""
-
-    @extend_schema(
-        tags=["access"],
-        summary="Export an access review as CSV",
-        operation_id="access_reviews_csv",
-        responses={(200, "text/csv"): OpenApiTypes.STR},
-        extensions={"x-scope": "read"},
-    )
-    def get(self, request: Request, pk: int) -> HttpResponse:
+    @Get("Export an access review as CSV", response=OpenApiTypes.STR, media_type="text/csv")
+    def csv(self, request: Request, pk: int) -> HttpResponse:
         """One row per grant. A signed review is exported as it was signed."""
         review = _get_review(pk, self.caller)
         if review.state == AccessReviewState.SIGNED:

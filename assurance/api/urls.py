@@ -2,14 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path
 
-from assurance.api.access import (
-    AccessView,
-    ReviewCsvView,
-    ReviewDecideView,
-    ReviewSignView,
-    ReviewsView,
-    ReviewView,
-)
+from assurance.api.access import AccessReviewViewSet, AccessView
 from assurance.api.change_report import ChangeReportCsvView, ChangeReportView
 from assurance.api.controls import ControlsView, ControlView
 from assurance.api.destinations.actions import (
@@ -59,10 +52,10 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("audit/packs/<int:pk>/", PackView.as_view()),
     path("audit/packs/<int:pk>/file/", PackFileView.as_view()),
     path("projects/<slug:slug>/access/", AccessView.as_view()),
-    path("projects/<slug:slug>/access-reviews/", ReviewsView.as_view()),
+    path("projects/<slug:slug>/access-reviews/", AccessReviewViewSet.as_route("list", "open")),
     path("projects/<slug:slug>/environments/<slug:name>/at/", PointInTimeView.as_view()),
-    path("access-reviews/<int:pk>/", ReviewView.as_view()),
-    path("access-reviews/<int:pk>/decide/", ReviewDecideView.as_view()),
-    path("access-reviews/<int:pk>/sign/", ReviewSignView.as_view()),
-    path("access-reviews/<int:pk>/csv/", ReviewCsvView.as_view()),
+    path("access-reviews/<int:pk>/", AccessReviewViewSet.as_route("read")),
+    path("access-reviews/<int:pk>/decide/", AccessReviewViewSet.as_route("decide")),
+    path("access-reviews/<int:pk>/sign/", AccessReviewViewSet.as_route("sign")),
+    path("access-reviews/<int:pk>/csv/", AccessReviewViewSet.as_route("csv")),
 ]
