@@ -8,15 +8,14 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.confirmable import ConfirmableSerializer
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
     StrictIntegerField,
     StrictSerializer,
 )
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post, Put
 from integrations.monitoring.actions.rules import create_rule, remove_rule, update_rule
 from integrations.monitoring.models import (
     MAX_METRIC_LENGTH,
@@ -102,71 +101,33 @@ class MonitoringRuleSerializer(ConfirmableSerializer):
     )
 
 
-class BaseRulesView(BaseApiView):
-    queryset = MonitoringRule.objects.none()
-    required_scope = Scope.ADMIN
+class MonitoringRuleViewSet(BaseViewSet):
+    """The monitoring rules of an environment."""
 
-    def get_rules(self, slug: str, name: str) -> RuleQuerySet:
-        rules = MonitoringRule.objects.active().filter(environment=self.get_environment(slug, name))
-        return rules.select_related("artifact", "alert")
+    tag = "signals"
+    operation_prefix = "monitoring_rules"
+    serializer_class = MonitoringRuleSerializer
 
-
-class MonitoringRulesView(BaseRulesView):
-    """``projects/{slug}/environments/{name}/monitoring-rules/``."""
-
-    @api_operation(
-        "signals",
-        "List monitoring rules",
-        name="monitoring_rules_list",
-        response=MonitoringRuleSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str, name: str) -> Response:
+    @Get("List monitoring rules")
+    def list(self, request: Request, slug: str, name: str) -> Response:
         """Includes the result of each rule's last check."""
         return self.list_response(self.get_rules(slug, name), MonitoringRuleSerializer)
 
-    @api_operation(
-        "signals",
-        "Create a monitoring rule",
-        name="monitoring_rules_create",
-        body=MonitoringRuleSettingsSerializer,
-        response=MonitoringRuleSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str, name: str) -> Response:
+    @Post("Create a monitoring rule", body=MonitoringRuleSettingsSerializer, status=201)
+    def create(self, request: Request, slug: str, name: str) -> Response:
         """The rule reads the evidence that is uploaded to the deployed version. Requires `manage_project`."""
         environment = self.get_environment(slug, name)
         spec = RuleSpec(**self.validate_body(MonitoringRuleSettingsSerializer))
         rule = create_rule(environment, spec, by=self.caller)
         return Response(MonitoringRuleSerializer(rule).data, status=201)
 
-
-class MonitoringRuleView(BaseRulesView):
-    """``projects/{slug}/environments/{name}/monitoring-rules/{id}/``."""
-
-    def get_rule(self, slug: str, name: str, pk: int) -> MonitoringRule:
-        rules = self.get_rules(slug, name).filter(pk=pk)
-        return get_or_not_found(rules, f"no monitoring rule {pk}")
-
-    @api_operation(
-        "signals",
-        "Get a monitoring rule",
-        name="monitoring_rules_read",
-        response=MonitoringRuleSerializer,
-    )
-    def get(self, request: Request, slug: str, name: str, pk: int) -> Response:
+    @Get("Get a monitoring rule")
+    def read(self, request: Request, slug: str, name: str, pk: int) -> Response:
         """Includes the result of its last check."""
         return Response(MonitoringRuleSerializer(self.get_rule(slug, name, pk)).data)
 
-    @api_operation(
-        "signals",
-        "Replace a monitoring rule",
-        name="monitoring_rules_update",
-        body=MonitoringRuleSettingsSerializer,
-        response=MonitoringRuleSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request, slug: str, name: str, pk: int) -> Response:
+    @Put("Replace a monitoring rule", body=MonitoringRuleSettingsSerializer)
+    def update(self, request: Request, slug: str, name: str, pk: int) -> Response:
         """Omitted settings return to their defaults. Requires `manage_project`.
 
         Loosening a rule of a protected environment needs a second user's approval.
@@ -175,22 +136,24 @@ class MonitoringRuleView(BaseRulesView):
         spec = RuleSpec(**self.validate_body(MonitoringRuleSettingsSerializer))
         return Response(MonitoringRuleSerializer(update_rule(rule, spec, by=self.caller)).data)
 
-    @api_operation(
-        "signals",
-        "Remove a monitoring rule",
-        name="monitoring_rules_remove",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, slug: str, name: str, pk: int) -> Response:
+    @Delete("Remove a monitoring rule", status=204)
+    def remove(self, request: Request, slug: str, name: str, pk: int) -> Response:
         """Requires `manage_project`, and a second user's approval in a protected environment."""
         remove_rule(self.get_rule(slug, name, pk), by=self.caller)
         return Response(status=204)
+
+    def get_rules(self, slug: str, name: str) -> RuleQuerySet:
+        rules = MonitoringRule.objects.active().filter(environment=self.get_environment(slug, name))
+        return rules.select_related("artifact", "alert")
+
+    def get_rule(self, slug: str, name: str, pk: int) -> MonitoringRule:
+        rules = self.get_rules(slug, name).filter(pk=pk)
+        return get_or_not_found(rules, f"no monitoring rule {pk}")
 
 
 _PATH = "projects/<slug:slug>/environments/<slug:name>/monitoring-rules/"
 
 urlpatterns = [
-    path(_PATH, MonitoringRulesView.as_view()),
-    path(f"{_PATH}<int:pk>/", MonitoringRuleView.as_view()),
+    path(_PATH, MonitoringRuleViewSet.as_route("list", "create")),
+    path(f"{_PATH}<int:pk>/", MonitoringRuleViewSet.as_route("read", "update", "remove")),
 ]

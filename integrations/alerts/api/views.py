@@ -14,7 +14,7 @@ from catalog.api.confirmable import ConfirmableSerializer
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from integrations.alerts.actions.create_source import create_alert_source
 from integrations.alerts.actions.disable_source import disable_source
 from integrations.alerts.actions.receive_alerts import authenticate_source, receive_alerts
@@ -115,33 +115,26 @@ class AlertFilter(filters.FilterSet):
     environment = filters.CharFilter("environment__name", "now_or_formerly")
 
 
-class AlertSourcesView(BaseApiView):
-    """``signal-sources/``."""
+class AlertSourceViewSet(BaseViewSet):
+    """The systems that send alerts."""
 
-    queryset = SignalSource.objects.none()
-    required_scope = Scope.ADMIN
+    tag = "signals"
+    operation_prefix = "signal_sources"
+    serializer_class = AlertSourceSerializer
 
-    @api_operation(
-        "signals",
-        "List alert sources",
-        name="signal_sources_list",
-        response=AlertSourceSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List alert sources")
+    def list(self, request: Request) -> Response:
         """Returns the sources of the projects you can view, including disabled ones."""
         visible = SignalSource.objects.visible_to(self.caller).select_related("project")
         return self.list_response(visible, AlertSourceSerializer)
 
-    @api_operation(
-        "signals",
+    @Post(
         "Create an alert source",
-        name="signal_sources_create",
         body=NewAlertSourceSerializer,
         response=AlertSourceWithTokenSerializer,
         status=201,
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request) -> Response:
+    def create(self, request: Request) -> Response:
         """Requires ``manage_project``. The response includes the token for ``signals/{name}/``."""
         fields = self.validate_body(NewAlertSourceSerializer)
         slug = fields.pop("project", None)
@@ -149,11 +142,16 @@ class AlertSourcesView(BaseApiView):
         source, token = create_alert_source(**fields, project=project, by=self.caller)
         return Response({**AlertSourceSerializer(source).data, "token": token}, status=201)
 
+    @Get("Get an alert source")
+    def read(self, request: Request, name: str) -> Response:
+        """Includes the last error."""
+        return Response(AlertSourceSerializer(self.source(name)).data)
 
-class AlertSourceView(BaseApiView):
-    """``signal-sources/{name}/``."""
-
-    required_scope = Scope.ADMIN
+    @Delete("Disable an alert source", status=204)
+    def end(self, request: Request, name: str) -> Response:
+        """The source's existing alerts are kept."""
+        disable_source(self.source(name), by=self.caller)
+        return Response(status=204)
 
     def source(self, name: str) -> SignalSource:
         """Return the source in the URL.
@@ -163,28 +161,6 @@ class AlertSourceView(BaseApiView):
         """
         visible = SignalSource.objects.visible_to(self.caller).select_related("project")
         return get_or_not_found(visible.filter(name=name), f"no alert source {name}")
-
-    @api_operation(
-        "signals",
-        "Get an alert source",
-        name="signal_sources_read",
-        response=AlertSourceSerializer,
-    )
-    def get(self, request: Request, name: str) -> Response:
-        """Includes the last error."""
-        return Response(AlertSourceSerializer(self.source(name)).data)
-
-    @api_operation(
-        "signals",
-        "Disable an alert source",
-        name="signal_sources_end",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, name: str) -> Response:
-        """The source's existing alerts are kept."""
-        disable_source(self.source(name), by=self.caller)
-        return Response(status=204)
 
 
 class AlertsView(BaseApiView):

@@ -8,9 +8,8 @@ from integrations.ci_gates.api.connection_tests import ConnectionTestView, GateD
 from integrations.ci_gates.api.views import (
     ClearanceView,
     GateCheckView,
+    GateConnectionViewSet,
     GateRequestsView,
-    GatesView,
-    GateView,
     GateWebhookView,
     RunResultView,
 )
@@ -19,7 +18,7 @@ from releases.api.urls import CHANGE_REQUEST_PATH
 PROJECT_PATH = "projects/<slug:slug>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(f"{PROJECT_PATH}gates/", GatesView.as_view()),
+    path(f"{PROJECT_PATH}gates/", GateConnectionViewSet.as_route("list", "connect")),
     path(f"{PROJECT_PATH}gate-requests/", GateRequestsView.as_view()),
     path(f"{PROJECT_PATH}environments/<slug:name>/gate/", GateCheckView.as_view()),
     path(f"{PROJECT_PATH}environments/<slug:name>/gate/build/", BuildStatusView.as_view()),
@@ -30,7 +29,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT_PATH}environments/<slug:name>/gate/result/", RunResultView.as_view()),
     path(f"{PROJECT_PATH}environments/<slug:name>/gate/test/", GateDryRunView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}clearance/", ClearanceView.as_view()),
-    path("gates/<int:pk>/", GateView.as_view()),
+    path("gates/<int:pk>/", GateConnectionViewSet.as_route("disconnect")),
     path("gates/<int:pk>/test/", ConnectionTestView.as_view()),
     path("gate-calls/<uuid:key>/", GateWebhookView.as_view()),
 ]

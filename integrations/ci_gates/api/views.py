@@ -11,6 +11,7 @@ from rest_framework.response import Response
 
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation, query_parameter
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post
 from catalog.errors import NotPermitted
 from catalog.models import ApiToken
 from catalog.models import TokenScope as Scope
@@ -40,35 +41,22 @@ from releases.models import ChangeRequest
 MAX_BODY_BYTES: Final = 1024 * 1024
 
 
-class GatesView(BaseApiView):
-    """``projects/{slug}/gates/``."""
+class GateConnectionViewSet(BaseViewSet):
+    """The CI systems that are connected to a project."""
 
-    queryset = GateConnection.objects.none()
-    required_scope = Scope.ADMIN
+    tag = "gates"
+    serializer_class = ConnectedGateSerializer
 
-    @api_operation(
-        "gates",
-        "List connected CI systems",
-        name="gates_list",
-        response=ConnectedGateSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List connected CI systems")
+    def list(self, request: Request, slug: str) -> Response:
         """Returns the project's active connections."""
         rows = GateConnection.objects.filter(project=self.get_project(slug), ended_at=None)
         return self.list_response(
             rows.select_related("project", "environment"), ConnectedGateSerializer
         )
 
-    @api_operation(
-        "gates",
-        "Connect a CI system",
-        name="gates_connect",
-        body=NewGateSerializer,
-        response=ConnectedGateSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Connect a CI system", body=NewGateSerializer, status=201)
+    def connect(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
         project = self.get_project(slug)
         connection = connect_ci_system(
@@ -76,20 +64,8 @@ class GatesView(BaseApiView):
         )
         return Response(ConnectedGateSerializer(connection).data, status=201)
 
-
-class GateView(BaseApiView):
-    """``gates/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "gates",
-        "Disconnect a CI system",
-        name="gates_disconnect",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, pk: int) -> Response:
+    @Delete("Disconnect a CI system", status=204)
+    def disconnect(self, request: Request, pk: int) -> Response:
         """Gatehouse stops sending decisions to the system."""
         disconnect_ci_system(pk, by=self.caller)
         return Response(status=204)

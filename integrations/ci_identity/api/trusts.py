@@ -5,12 +5,11 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.confirmable import ConfirmableSerializer
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
 from catalog.api.service_accounts import get_visible_service_account
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.models import ApiToken
-from catalog.models import TokenScope as Scope
 from catalog.models.service_account import TRUST_SCOPES
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.ci_identity.actions.revoke_trust import revoke_oidc_trust
@@ -62,36 +61,24 @@ class NewTrustSerializer(StrictSerializer):
     )
 
 
-class TrustsView(BaseApiView):
-    """``service-accounts/{username}/trusts/``."""
+class TrustViewSet(BaseViewSet):
+    """The OIDC trusts of a service account."""
 
-    queryset = Trust.objects.none()
+    tag = "CI identity"
+    operation_prefix = "trusts"
+    serializer_class = TrustSerializer
     filter_backends = []
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "CI identity",
-        "List a service account's OIDC trusts",
-        name="trusts_list",
-        response=TrustSerializer(many=True),
-    )
-    def get(self, request: Request, username: str) -> Response:
+    @Get("List a service account's OIDC trusts")
+    def list(self, request: Request, username: str) -> Response:
         """Newest first, including revoked trusts."""
         rows = Trust.objects.filter(account=get_visible_service_account(username, self.caller))
         return self.list_response(
             rows.select_related("account__user", "created_by"), TrustSerializer
         )
 
-    @api_operation(
-        "CI identity",
-        "Add an OIDC trust",
-        name="trusts_add",
-        body=NewTrustSerializer,
-        response=TrustSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str) -> Response:
+    @Post("Add an OIDC trust", body=NewTrustSerializer, status=201)
+    def add(self, request: Request, username: str) -> Response:
         """Requires ``manage_service_accounts`` in the service account's project."""
         account = get_visible_service_account(username, self.caller)
         fields = self.validate_body(NewTrustSerializer)
@@ -100,20 +87,8 @@ class TrustsView(BaseApiView):
         row = create_oidc_trust(account, **fields, within=caller_scopes, by=self.caller)
         return Response(TrustSerializer(row).data, status=201)
 
-
-class RevokeTrustView(BaseApiView):
-    """``service-accounts/{username}/trusts/{id}/end/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "CI identity",
-        "Revoke an OIDC trust",
-        name="trusts_end",
-        response=TrustSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, username: str, pk: int) -> Response:
+    @Post("Revoke an OIDC trust")
+    def end(self, request: Request, username: str, pk: int) -> Response:
         """Requires ``manage_service_accounts``. Tokens already issued expire within 15 minutes."""
         rows = Trust.objects.filter(
             account=get_visible_service_account(username, self.caller), pk=pk

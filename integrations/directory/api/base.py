@@ -1,11 +1,12 @@
 """The base view for routes under one identity provider."""
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
+from catalog.api.endpoint import get_or_not_found
+from catalog.api.viewsets import BaseViewSet
 from catalog.permissions import GlobalPermission, require_global_permission
 from integrations.sso.models import IdentityProvider
 
 
-class ProviderView(BaseApiView):
+class BaseDirectoryViewSet(BaseViewSet):
     """Requires the global permission ``manage_people``, for reading too."""
 
     def get_provider(self, slug: str) -> IdentityProvider:

@@ -10,6 +10,7 @@ from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.members import MembershipSerializer, get_or_invalid, resolve_names
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import Delete, Get, Post
 from catalog.models import Team
 from catalog.models import TokenScope as Scope
 from catalog.permissions import Permission, require_permission
@@ -18,8 +19,8 @@ from integrations.directory.actions.mappings import (
     map_group_to_role,
     map_group_to_team,
 )
-from integrations.directory.api.base import ProviderView
-from integrations.directory.models import MAX_NAME_LENGTH, GroupMapping
+from integrations.directory.api.base import BaseDirectoryViewSet
+from integrations.directory.models import MAX_NAME_LENGTH
 from integrations.sso.models import IdentityProvider
 
 
@@ -50,32 +51,21 @@ class NewGroupRoleSerializer(StrictSerializer):
     )
 
 
-class MappingsView(ProviderView):
-    """``identity-providers/{slug}/group-mappings/``."""
+class GroupMappingViewSet(BaseDirectoryViewSet):
+    """The mappings of an identity provider's groups to teams."""
 
-    queryset = GroupMapping.objects.none()
+    tag = "directory"
+    operation_prefix = "group_mappings"
+    serializer_class = GroupMappingSerializer
 
-    @api_operation(
-        "directory",
-        "List group mappings",
-        name="group_mappings_list",
-        response=GroupMappingSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List group mappings")
+    def list(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``."""
         mappings = self.get_provider(slug).group_mappings.select_related("team")
         return self.list_response(mappings, GroupMappingSerializer)
 
-    @api_operation(
-        "directory",
-        "Map a group to a team",
-        name="group_mappings_create",
-        body=NewGroupMappingSerializer,
-        response=GroupMappingSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Map a group to a team", body=NewGroupMappingSerializer, status=201)
+    def create(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``. Known members join the team immediately."""
         source = self.get_provider(slug)
         fields = self.validate_body(NewGroupMappingSerializer)
@@ -83,18 +73,8 @@ class MappingsView(ProviderView):
         mapping = map_group_to_team(source, group=fields["group"], team=team, by=self.caller)
         return Response(GroupMappingSerializer(mapping).data, status=201)
 
-
-class MappingView(ProviderView):
-    """``identity-providers/{slug}/group-mappings/{id}/``."""
-
-    @api_operation(
-        "directory",
-        "Remove a group mapping",
-        name="group_mappings_delete",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, slug: str, pk: int) -> Response:
+    @Delete("Remove a group mapping", name="group_mappings_delete", status=204)
+    def destroy(self, request: Request, slug: str, pk: int) -> Response:
         """Requires the global permission ``manage_people``. Manually added members stay in the team."""
         mappings = self.get_provider(slug).group_mappings.filter(pk=pk)
         delete_group_mapping(get_or_not_found(mappings, f"no group mapping {pk}"), by=self.caller)

@@ -7,15 +7,14 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.api.endpoint import get_or_not_found
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import Delete, Get, Post
 from catalog.protection.errors import ApprovalRequired
 from integrations.directory.actions.link_accounts import MAX_ACCOUNTS, link_accounts
 from integrations.directory.actions.tokens import issue_scim_token, revoke_scim_token
-from integrations.directory.api.base import ProviderView
+from integrations.directory.api.base import BaseDirectoryViewSet
 from integrations.directory.forms import find_accounts
-from integrations.directory.models import MAX_NAME_LENGTH, DirectoryUser, ScimToken
+from integrations.directory.models import MAX_NAME_LENGTH, DirectoryUser
 from integrations.directory.tokens import generate_scim_token
 
 
@@ -66,32 +65,26 @@ class AccountLinksSerializer(StrictSerializer):
     accounts = serializers.ListField(child=AccountLinkSerializer(), max_length=MAX_ACCOUNTS)
 
 
-class TokensView(ProviderView):
-    """``identity-providers/{slug}/scim-tokens/``."""
+class ScimTokenViewSet(BaseDirectoryViewSet):
+    """The SCIM tokens of an identity provider."""
 
-    queryset = ScimToken.objects.none()
+    tag = "directory"
+    operation_prefix = "scim_tokens"
+    serializer_class = ScimTokenSerializer
 
-    @api_operation(
-        "directory",
-        "List SCIM tokens",
-        name="scim_tokens_list",
-        response=ScimTokenSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List SCIM tokens")
+    def list(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``. Includes expired and revoked tokens."""
         tokens = self.get_provider(slug).scim_tokens.all()
         return self.list_response(tokens, ScimTokenSerializer)
 
-    @api_operation(
-        "directory",
+    @Post(
         "Issue a SCIM token",
-        name="scim_tokens_create",
         body=NewScimTokenSerializer,
         response=IssuedScimTokenSerializer,
         status=201,
-        scope=Scope.ADMIN,
     )
-    def post(self, request: Request, slug: str) -> Response:
+    def create(self, request: Request, slug: str) -> Response:
         """Superusers only. A 202 response also has ``token``, which works once the change is approved."""
         source = self.get_provider(slug)
         fields = self.validate_body(NewScimTokenSerializer)
@@ -107,45 +100,29 @@ class TokensView(ProviderView):
         response.kept_instead = data | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
         return response
 
-
-class TokenView(ProviderView):
-    """``identity-providers/{slug}/scim-tokens/{id}/``."""
-
-    @api_operation(
-        "directory", "Revoke a SCIM token", name="scim_tokens_revoke", status=204, scope=Scope.ADMIN
-    )
-    def delete(self, request: Request, slug: str, pk: int) -> Response:
+    @Delete("Revoke a SCIM token", status=204)
+    def revoke(self, request: Request, slug: str, pk: int) -> Response:
         """Superusers only. Provisioned users and groups stay as they are."""
         tokens = self.get_provider(slug).scim_tokens.filter(pk=pk)
         revoke_scim_token(get_or_not_found(tokens, f"no SCIM token {pk}"), by=self.caller)
         return Response(status=204)
 
 
-class UsersView(ProviderView):
-    """``identity-providers/{slug}/scim-users/``."""
+class ScimUserViewSet(BaseDirectoryViewSet):
+    """The accounts that an identity provider manages with SCIM."""
 
-    queryset = DirectoryUser.objects.none()
+    tag = "directory"
+    operation_prefix = "scim_users"
+    serializer_class = ScimUserSerializer
 
-    @api_operation(
-        "directory",
-        "List the accounts that SCIM manages",
-        name="scim_users_list",
-        response=ScimUserSerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List the accounts that SCIM manages")
+    def list(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``."""
         entries = DirectoryUser.objects.visible_to_provider(self.get_provider(slug))
         return self.list_response(entries.select_related("user"), ScimUserSerializer)
 
-    @api_operation(
-        "directory",
-        "Bring existing accounts under SCIM",
-        name="scim_users_link",
-        body=AccountLinksSerializer,
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Bring existing accounts under SCIM", body=AccountLinksSerializer, status=204)
+    def link(self, request: Request, slug: str) -> Response:
         """Superusers only. Links all of the accounts or none."""
         source = self.get_provider(slug)
         links = self.validate_body(AccountLinksSerializer)["accounts"]

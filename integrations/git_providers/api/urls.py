@@ -2,9 +2,9 @@
 
 from django.urls import URLPattern, URLResolver, path
 
-from integrations.git_providers.api.views import RepositoriesView, RepositoryView
+from integrations.git_providers.api.views import RepositoryViewSet
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path("projects/<slug:slug>/repositories/", RepositoriesView.as_view()),
-    path("repositories/<int:pk>/", RepositoryView.as_view()),
+    path("projects/<slug:slug>/repositories/", RepositoryViewSet.as_route("list", "create")),
+    path("repositories/<int:pk>/", RepositoryViewSet.as_route("update", "destroy")),
 ]

@@ -7,10 +7,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Patch, Post
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.actions.remove_repository import remove_repository
 from integrations.git_providers.actions.set_release_branches import set_release_branches
@@ -97,32 +95,21 @@ class RepositoryChangesSerializer(StrictSerializer):
     )
 
 
-class RepositoriesView(BaseApiView):
-    """``projects/{slug}/repositories/``."""
+class RepositoryViewSet(BaseViewSet):
+    """The repositories of a project."""
 
-    queryset = Repository.objects.none()
+    tag = "projects"
+    operation_prefix = "repositories"
+    serializer_class = RepositorySerializer
 
-    @api_operation(
-        "projects",
-        "List a project's repositories",
-        name="repositories_list",
-        response=RepositorySerializer(many=True),
-    )
-    def get(self, request: Request, slug: str) -> Response:
+    @Get("List a project's repositories")
+    def list(self, request: Request, slug: str) -> Response:
         """Includes the connection status of each repository."""
         rows = self.get_project(slug).repositories.active().with_confirmation()
         return self.list_response(rows.select_related("project"), RepositorySerializer)
 
-    @api_operation(
-        "projects",
-        "Add a repository",
-        name="repositories_create",
-        body=NewRepositorySerializer,
-        response=RepositorySerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, slug: str) -> Response:
+    @Post("Add a repository", body=NewRepositorySerializer, status=201)
+    def create(self, request: Request, slug: str) -> Response:
         """Gatehouse fetches the commits, pull requests and tickets of each change request from it."""
         project = self.get_project(slug)
         repository = add_repository(
@@ -130,19 +117,8 @@ class RepositoriesView(BaseApiView):
         )
         return Response(RepositorySerializer(repository).data, status=201)
 
-
-class RepositoryView(BaseApiView):
-    """``repositories/{id}/``."""
-
-    @api_operation(
-        "projects",
-        "Set a repository's release branches",
-        name="repositories_update",
-        body=RepositoryChangesSerializer,
-        response=RepositorySerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
+    @Patch("Set a repository's release branches", body=RepositoryChangesSerializer)
+    def update(self, request: Request, pk: int) -> Response:
         """Adding a branch needs a second person if the project has a protected environment."""
         get_object_or_404(Repository.objects.visible_to(self.caller).active(), pk=pk)
         changes = self.validate_body(RepositoryChangesSerializer)
@@ -150,14 +126,8 @@ class RepositoryView(BaseApiView):
             RepositorySerializer(set_release_branches(pk, **changes, by=self.caller)).data
         )
 
-    @api_operation(
-        "projects",
-        "Remove a repository",
-        name="repositories_delete",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, pk: int) -> Response:
+    @Delete("Remove a repository", name="repositories_delete", status=204)
+    def destroy(self, request: Request, pk: int) -> Response:
         """Gatehouse stops querying the Git provider for this repository."""
         remove_repository(pk, by=self.caller)
         return Response(status=204)

@@ -9,7 +9,7 @@ from rest_framework.response import Response
 from catalog.access.account_authority import require_superuser
 from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
-from catalog.models import TokenScope as Scope
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Post, Put
 from integrations.ci_gates.api.views import (
     MAX_BODY_BYTES,
     GateWebhookResponseSerializer,
@@ -32,10 +32,9 @@ from integrations.github_app.webhooks import receive_webhook
 _TAG: Final = "GitHub App"
 
 
-class AdminView(BaseApiView):
+class BaseAppViewSet(BaseViewSet):
     """Requires a superuser for reads too."""
 
-    required_scope = Scope.ADMIN
     filter_backends = []
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
@@ -47,97 +46,61 @@ class AdminView(BaseApiView):
         return get_or_not_found(GitHubApp.objects.all(), "no GitHub App")
 
 
-class AppView(AdminView):
-    """``github-app/``."""
+class AppViewSet(BaseAppViewSet):
+    """The GitHub App of the installation."""
 
-    @api_operation(_TAG, "Get the GitHub App", name="github_app_get", response=GitHubAppSerializer)
-    def get(self, request: Request) -> Response:
+    tag = _TAG
+    operation_prefix = "github_app"
+    serializer_class = GitHubAppSerializer
+
+    @Get("Get the GitHub App", name="github_app_get")
+    def read(self, request: Request) -> Response:
         """Superusers only."""
         return Response(GitHubAppSerializer(self.get_app()).data)
 
-    @api_operation(
-        _TAG,
-        "Register or change the GitHub App",
-        name="github_app_set",
-        body=GitHubAppSettingsSerializer,
-        response=GitHubAppSerializer,
-        scope=Scope.ADMIN,
-    )
-    def put(self, request: Request) -> Response:
+    @Put("Register or change the GitHub App", body=GitHubAppSettingsSerializer)
+    def set(self, request: Request) -> Response:
         """Superusers only. Omitted fields keep their values."""
         app = register_app(**self.validate_body(GitHubAppSettingsSerializer), by=self.caller)
         return Response(GitHubAppSerializer(app).data)
 
-    @api_operation(
-        _TAG, "Remove the GitHub App", name="github_app_remove", status=204, scope=Scope.ADMIN
-    )
-    def delete(self, request: Request) -> Response:
+    @Delete("Remove the GitHub App", status=204)
+    def remove(self, request: Request) -> Response:
         """Superusers only. Unassign its repositories first."""
         remove_app(by=self.caller)
         return Response(status=204)
 
-
-class AppTestView(AdminView):
-    """``github-app/test/``."""
-
-    @api_operation(
-        _TAG,
-        "Test the GitHub App",
-        name="github_app_test",
-        response=GitHubAppTestSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Test the GitHub App", response=GitHubAppTestSerializer)
+    def test(self, request: Request) -> Response:
         """Superusers only. Checks the credentials, permissions, webhook and installations."""
         checks = diagnose_app(self.get_app())
         result = {"passed": all(check.passed for check in checks), "checks": checks}
         return Response(GitHubAppTestSerializer(result).data)
 
 
-class AssignmentsView(AdminView):
-    """``github-app/repositories/``."""
+class AssignmentViewSet(BaseAppViewSet):
+    """The assignments of repositories to projects."""
 
-    queryset = RepositoryAssignment.objects.none()
+    tag = _TAG
+    operation_prefix = "github_repositories"
+    serializer_class = GitHubRepositorySerializer
 
-    @api_operation(
-        _TAG,
-        "List assigned repositories",
-        name="github_repositories_list",
-        response=GitHubRepositorySerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List assigned repositories")
+    def list(self, request: Request) -> Response:
         """Superusers only."""
         rows = RepositoryAssignment.objects.select_related("project")
         return self.list_response(rows, GitHubRepositorySerializer)
 
-    @api_operation(
-        _TAG,
-        "Assign a repository to a project",
-        name="github_repositories_assign",
-        body=NewGitHubRepositorySerializer,
-        response=GitHubRepositorySerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Assign a repository to a project", body=NewGitHubRepositorySerializer, status=201)
+    def assign(self, request: Request) -> Response:
         """Superusers only. Assigning it again updates its name, installation and prefix."""
         fields = self.validate_body(NewGitHubRepositorySerializer)
         project = self.get_project(fields.pop("project"))
         assignment = assign_repository(project, **fields, by=self.caller)
         return Response(GitHubRepositorySerializer(assignment).data, status=201)
 
-
-class AssignmentView(AdminView):
-    """``github-app/repositories/{id}/``."""
-
-    @api_operation(
-        _TAG,
-        "Unassign a repository",
-        name="github_repositories_unassign",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, pk: int) -> Response:
+    @Delete("Unassign a repository", status=204)
+    def unassign(self, request: Request, pk: int) -> Response:
         """Superusers only. The project can no longer use the App there."""
         unassign_repository(pk, by=self.caller)
         return Response(status=204)

@@ -2,20 +2,13 @@
 
 from django.urls import URLPattern, URLResolver, path
 
-from integrations.notifications.api.views import (
-    ConfirmSubscriptionView,
-    DeliveriesView,
-    ResendDeliveryView,
-    SubscriptionsView,
-    SubscriptionView,
-    TestSubscriptionView,
-)
+from integrations.notifications.api.views import DeliveryViewSet, SubscriptionViewSet
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path("subscriptions/", SubscriptionsView.as_view()),
-    path("subscriptions/<int:pk>/", SubscriptionView.as_view()),
-    path("subscriptions/<int:pk>/test/", TestSubscriptionView.as_view()),
-    path("subscriptions/<int:pk>/confirm/", ConfirmSubscriptionView.as_view()),
-    path("deliveries/", DeliveriesView.as_view()),
-    path("deliveries/<int:pk>/send-again/", ResendDeliveryView.as_view()),
+    path("subscriptions/", SubscriptionViewSet.as_route("list", "create")),
+    path("subscriptions/<int:pk>/", SubscriptionViewSet.as_route("read", "change", "end")),
+    path("subscriptions/<int:pk>/test/", SubscriptionViewSet.as_route("test")),
+    path("subscriptions/<int:pk>/confirm/", SubscriptionViewSet.as_route("confirm")),
+    path("deliveries/", DeliveryViewSet.as_route("list")),
+    path("deliveries/<int:pk>/send-again/", DeliveryViewSet.as_route("send_again")),
 ]

@@ -6,10 +6,9 @@ from django_filters import rest_framework as filters
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import BaseApiView, get_or_not_found
-from catalog.api.openapi import api_operation
+from catalog.api.endpoint import get_or_not_found
+from catalog.api.viewsets import BaseViewSet, Delete, Get, Patch, Post
 from catalog.errors import InvalidInput
-from catalog.models import TokenScope as Scope
 from integrations.notifications.actions.confirm_subscription import confirm_subscription
 from integrations.notifications.actions.end_subscription import end_subscription
 from integrations.notifications.actions.queue_test_message import queue_test_message
@@ -45,35 +44,23 @@ class DeliveryFilter(filters.FilterSet):
         fields = ["subscription", "state"]
 
 
-class SubscriptionsView(BaseApiView):
-    """``subscriptions/``."""
+class SubscriptionViewSet(BaseViewSet):
+    """Notification subscriptions."""
 
-    queryset = Subscription.objects.none()
+    tag = "notifications"
+    operation_prefix = "subscriptions"
+    serializer_class = SubscriptionSerializer
     filterset_class = SubscriptionFilter
-    required_scope = Scope.ADMIN
 
-    @api_operation(
-        "notifications",
-        "List subscriptions",
-        name="subscriptions_list",
-        response=SubscriptionSerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List subscriptions")
+    def list(self, request: Request) -> Response:
         """Returns your own and those of the projects you manage, including ended ones."""
         visible = Subscription.objects.visible_to(self.caller)
         subscriptions = visible.select_related("owner", "project", "environment")
         return self.list_response(subscriptions, SubscriptionSerializer)
 
-    @api_operation(
-        "notifications",
-        "Create a subscription",
-        name="subscriptions_create",
-        body=NewSubscriptionSerializer,
-        response=SubscriptionSerializer,
-        status=201,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
+    @Post("Create a subscription", body=NewSubscriptionSerializer, status=201)
+    def create(self, request: Request) -> Response:
         """Requires ``manage_project``, except for email to your own address."""
         fields = self.validate_body(NewSubscriptionSerializer)
         slug, name = fields.pop("project", None), fields.pop("environment", None)
@@ -86,19 +73,8 @@ class SubscriptionsView(BaseApiView):
         subscription = subscribe(**fields, project=project, environment=environment, by=self.caller)
         return Response(SubscriptionSerializer(subscription).data, status=201)
 
-
-class SubscriptionView(BaseApiView):
-    """``subscriptions/{id}/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "notifications",
-        "Get a subscription",
-        name="subscriptions_read",
-        response=SubscriptionSerializer,
-    )
-    def get(self, request: Request, pk: int) -> Response:
+    @Get("Get a subscription")
+    def read(self, request: Request, pk: int) -> Response:
         """Includes the last delivery error."""
         visible = Subscription.objects.visible_to(self.caller)
         subscriptions = visible.select_related("owner", "project", "environment").filter(pk=pk)
@@ -106,101 +82,49 @@ class SubscriptionView(BaseApiView):
             SubscriptionSerializer(get_or_not_found(subscriptions, f"no subscription {pk}")).data
         )
 
-    @api_operation(
-        "notifications",
-        "Update a subscription",
-        name="subscriptions_change",
-        body=SubscriptionChangesSerializer,
-        response=SubscriptionSerializer,
-        scope=Scope.ADMIN,
-    )
-    def patch(self, request: Request, pk: int) -> Response:
+    @Patch("Update a subscription", body=SubscriptionChangesSerializer)
+    def change(self, request: Request, pk: int) -> Response:
         """Omitted fields are unchanged."""
         changes = self.validate_body(SubscriptionChangesSerializer, partial=True)
         return Response(
             SubscriptionSerializer(update_subscription(pk, changes, by=self.caller)).data
         )
 
-    @api_operation(
-        "notifications",
-        "End a subscription",
-        name="subscriptions_end",
-        status=204,
-        scope=Scope.ADMIN,
-    )
-    def delete(self, request: Request, pk: int) -> Response:
+    @Delete("End a subscription", status=204)
+    def end(self, request: Request, pk: int) -> Response:
         """No more messages are sent. The delivery history is kept."""
         end_subscription(pk, by=self.caller)
         return Response(status=204)
 
-
-class TestSubscriptionView(BaseApiView):
-    """``subscriptions/{id}/test/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "notifications",
-        "Send a test message",
-        name="subscriptions_test",
-        response=DeliverySerializer,
-        status=202,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Send a test message", response=DeliverySerializer, status=202)
+    def test(self, request: Request, pk: int) -> Response:
         """The message is sent within seconds. Check the delivery for the outcome."""
         delivery = queue_test_message(pk, by=self.caller)
         return Response(DeliverySerializer(delivery).data, status=202)
 
-
-class ConfirmSubscriptionView(BaseApiView):
-    """``subscriptions/{id}/confirm/``."""
-
-    @api_operation(
-        "notifications",
-        "Resume a paused subscription",
-        name="subscriptions_confirm",
-        response=SubscriptionSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Resume a paused subscription")
+    def confirm(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Messages queued during the pause are sent."""
         return Response(SubscriptionSerializer(confirm_subscription(pk, by=self.caller)).data)
 
 
-class DeliveriesView(BaseApiView):
-    """``deliveries/``."""
+class DeliveryViewSet(BaseViewSet):
+    """The messages that were sent for subscriptions."""
 
-    queryset = Delivery.objects.none()
+    tag = "notifications"
+    operation_prefix = "deliveries"
+    serializer_class = DeliverySerializer
     filterset_class = DeliveryFilter
 
-    @api_operation(
-        "notifications",
-        "List deliveries",
-        name="deliveries_list",
-        response=DeliverySerializer(many=True),
-    )
-    def get(self, request: Request) -> Response:
+    @Get("List deliveries")
+    def list(self, request: Request) -> Response:
         """Returns the deliveries of the subscriptions you can view, newest first."""
         visible: Any = Subscription.objects.visible_to(self.caller).values("pk")
         return self.list_response(
             Delivery.objects.filter(subscription__in=visible), DeliverySerializer
         )
 
-
-class ResendDeliveryView(BaseApiView):
-    """``deliveries/{id}/send-again/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "notifications",
-        "Resend a message",
-        name="deliveries_send_again",
-        response=DeliverySerializer,
-        status=202,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request, pk: int) -> Response:
+    @Post("Resend a message", status=202)
+    def send_again(self, request: Request, pk: int) -> Response:
         """Uses the original message ID, so that the recipient can deduplicate it."""
         return Response(DeliverySerializer(resend_delivery(pk, by=self.caller)).data, status=202)
