@@ -11,9 +11,9 @@ from rest_framework.response import Response
 
 from catalog.api.body_limits import RequestTooLarge
 from catalog.api.config_changes import ConfigDiffSerializer
-from catalog.api.endpoint import BaseApiView
-from catalog.api.openapi import api_operation, query_parameter
+from catalog.api.openapi import query_parameter
 from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.api.viewsets import BaseViewSet, Get, Post
 from catalog.db.validation import check_text
 from catalog.models import ApiToken
 from catalog.models import TokenScope as Scope
@@ -96,23 +96,39 @@ class ConfigurationResultSerializer(serializers.Serializer[Any]):
     )
 
 
-class ExportView(BaseApiView):
-    """``config/``."""
+class ConfigurationViewSet(BaseViewSet):
+    """Configuration as code."""
 
-    @api_operation(
-        "configuration",
+    tag = "configuration"
+    serializer_class = ConfigurationResultSerializer
+
+    @Get(
         "Export the configuration as YAML",
-        name="configuration_export",
         response=ConfigurationExportSerializer,
         parameters=[query_parameter("project", str, "Only this project and what it uses.")],
     )
-    def get(self, request: Request) -> Response:
+    def export(self, request: Request) -> Response:
         """Contains the projects that you can see, and no credentials."""
         slug = check_text("project", request.query_params.get("project", ""), max_length=63)
         return Response({"content": export_configuration(self.caller, slug)})
 
+    @Post(
+        "Preview the changes of configuration files",
+        body=ConfigurationRequestSerializer,
+        scope=Scope.READ,
+    )
+    def plan(self, request: Request) -> Response:
+        """Changes nothing. Returns the changes or the errors that applying the files would."""
+        return self.run(is_plan=True)
 
-class _RunView(BaseApiView):
+    @Post("Apply configuration files", body=ConfigurationRequestSerializer)
+    def apply(self, request: Request) -> Response:
+        """Each change requires its usual permission. After an error, nothing is changed.
+
+        An error response lists `problems`, each with `file`, `line`, `path`, `message` and `code`.
+        """
+        return self.run(is_plan=False)
+
     def run(self, *, is_plan: bool) -> Response:
         """Plan or apply the files in the request."""
         fields = self.validate_body(ConfigurationRequestSerializer)
@@ -134,44 +150,6 @@ class _RunView(BaseApiView):
         return Response(ConfigurationResultSerializer(result).data)
 
 
-class PlanView(_RunView):
-    """``config/plan/``."""
-
-    required_scope = Scope.READ
-
-    @api_operation(
-        "configuration",
-        "Preview the changes of configuration files",
-        name="configuration_plan",
-        body=ConfigurationRequestSerializer,
-        response=ConfigurationResultSerializer,
-    )
-    def post(self, request: Request) -> Response:
-        """Changes nothing. Returns the changes or the errors that applying the files would."""
-        return self.run(is_plan=True)
-
-
-class ApplyView(_RunView):
-    """``config/apply/``."""
-
-    required_scope = Scope.ADMIN
-
-    @api_operation(
-        "configuration",
-        "Apply configuration files",
-        name="configuration_apply",
-        body=ConfigurationRequestSerializer,
-        response=ConfigurationResultSerializer,
-        scope=Scope.ADMIN,
-    )
-    def post(self, request: Request) -> Response:
-        """Each change requires its usual permission. After an error, nothing is changed.
-
-        An error response lists `problems`, each with `file`, `line`, `path`, `message` and `code`.
-        """
-        return self.run(is_plan=False)
-
-
 def _serialize_change(run: Run, change: Change) -> dict[str, Any]:
     file, line = run.source.locate(change.path)
     proposal = change.config_change
@@ -186,7 +164,7 @@ def _serialize_change(run: Run, change: Change) -> dict[str, Any]:
 
 
 urlpatterns = [
-    path("config/", ExportView.as_view()),
-    path("config/plan/", PlanView.as_view()),
-    path("config/apply/", ApplyView.as_view()),
+    path("config/", ConfigurationViewSet.as_route("export")),
+    path("config/plan/", ConfigurationViewSet.as_route("plan")),
+    path("config/apply/", ConfigurationViewSet.as_route("apply")),
 ]
