@@ -90,7 +90,8 @@
     ..data.changes.rows.map(row => {
       row.cells.map(lines => table.cell(breakable: false, lines.join(linebreak())))
       if row.exceptions != "" or row.notes != "" {
-        (table.cell(colspan: 7, stroke: (top: none))[#strong(row.exceptions) #row.notes],)
+        let exceptions = if row.exceptions != "" { strong(row.exceptions + " ") }
+        (table.cell(colspan: 7, stroke: (top: none), exceptions + row.notes),)
       }
     }).flatten(),
   )
