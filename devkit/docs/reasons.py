@@ -1,6 +1,7 @@
 """The reference of reason codes: explanations from the source, edge cases from reasons.toml."""
 
 import tomllib
+from collections import Counter
 from pathlib import Path
 from typing import Final
 
@@ -16,6 +17,7 @@ _SECTIONS: Final[dict[str, type[ReasonCode]]] = {
     "Ineligible approvers": Ineligibility,
     "Notices": Notice,
 }
+_RISK_STEP_COUNTS: Final = Counter(risk.next_step for risk in Risk)
 
 
 def render_reasons(details_file: Path = DETAILS) -> str:
@@ -32,7 +34,19 @@ def render_reasons(details_file: Path = DETAILS) -> str:
     for title, codes in _SECTIONS.items():
         parts += [f"## {title}", f"Effect `{next(iter(codes)).effect}`. {codes.__doc__}"]
         for code in sorted(codes):
-            parts += [f"### `{code}`", code().explanation]
+            parts += [f"### `{code}`", _describe(code)]
             if code in details:
                 parts.append(details[code].strip())
     return "\n\n".join(parts)
+
+
+def _describe(code: ReasonCode) -> str:
+    """Return what the code means, with its next step only if the reader has not seen it.
+
+    Messages end with their next step, except for risks. A step that several risks share, such as
+    "Read the diff", adds nothing to a description.
+    """
+    reason = code()
+    if isinstance(code, Risk) and _RISK_STEP_COUNTS[code.next_step] == 1:
+        return reason.explanation
+    return reason.message

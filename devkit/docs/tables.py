@@ -1,7 +1,9 @@
 """Reference tables for roles, evidence kinds and the CLI, and the example pipelines."""
 
 import argparse
+from collections import defaultdict
 from importlib.resources import files
+from typing import Final
 
 from catalog.models import Environment, Project, User
 from catalog.permissions import ENVIRONMENT_PERMISSIONS, GlobalPermission, Permission
@@ -10,6 +12,9 @@ from devkit.docs.markdown import format_table
 from integrations.ci_identity import pipelines
 from integrations.cli.gatehouse import COMMANDS, build_common_parser
 from report_formats.discovery import get_uploadable_kinds
+
+type _Argument = tuple[str, str, str]
+_ARGUMENT_COLUMNS: Final = ("Argument", "Required", "Description")
 
 
 def render_roles() -> str:
@@ -53,8 +58,8 @@ def _permission_labels() -> dict[str, str]:
 
 def render_evidence_kinds() -> str:
     """Return the built-in evidence kinds with their formats."""
-    rows = ((f"`{kind.kind}`", kind.title, kind.hint) for kind in get_uploadable_kinds())
-    return format_table(("Kind", "Name", "Formats"), sorted(rows))
+    rows = ((f"`{kind.kind}`", kind.hint) for kind in get_uploadable_kinds())
+    return format_table(("Kind", "Formats"), sorted(rows))
 
 
 def render_pipeline(filename: str, language: str) -> str:
@@ -64,24 +69,50 @@ def render_pipeline(filename: str, language: str) -> str:
 
 def render_cli() -> str:
     """Return the global options, then one section per command."""
+    first_commands: dict[_Argument, str] = {}
     parts = [
         "## Global options",
         "Put these options after the name of any command.",
-        _format_arguments(build_common_parser()),
+        format_table(_ARGUMENT_COLUMNS, _list_arguments(build_common_parser())),
     ]
     for name, (action, add_arguments) in COMMANDS.items():
         parts += [f"## `gatehouse {name}`", (action.__doc__ or "").partition("\n")[0]]
         if add_arguments:
             parser = argparse.ArgumentParser(add_help=False)
             add_arguments(parser)
-            parts.append(_format_arguments(parser))
+            parts += _format_command(name, _list_arguments(parser), first_commands)
     return "\n\n".join(parts)
 
 
-def _format_arguments(parser: argparse.ArgumentParser) -> str:
+def _format_command(
+    name: str, arguments: list[_Argument], first_commands: dict[_Argument, str]
+) -> list[str]:
+    """Return a table of the command's own arguments, and links to the options that it shares.
+
+    ``first_commands`` has the command that describes each option, and gets this one's new options.
+    """
+    rows = []
+    shared = defaultdict(list)
+    for argument in arguments:
+        usage, required, _ = argument
+        if required or not usage.startswith("`--"):
+            rows.append(argument)
+        elif argument in first_commands:
+            shared[first_commands[argument]].append(usage.split()[0].rstrip("`") + "`")
+        else:
+            first_commands[argument] = name
+            rows.append(argument)
+    parts = [format_table(_ARGUMENT_COLUMNS, rows)] if rows else []
+    for command, options in shared.items():
+        link = f"[`{command}`](#gatehouse-{command.replace(' ', '-')})"
+        parts.append(f"Options as for {link}: {', '.join(options)}.")
+    return parts
+
+
+def _list_arguments(parser: argparse.ArgumentParser) -> list[_Argument]:
     rows = []
     for action in parser._actions:  # noqa: SLF001 -- argparse has no public way to list arguments
         value = "|".join(action.choices or ()) or str(action.metavar or action.dest.upper())
         usage = [*action.option_strings, *([] if action.nargs == 0 else [value])]
         rows.append((f"`{' '.join(usage)}`", "yes" if action.required else "", action.help or ""))
-    return format_table(("Argument", "Required", "Description"), rows)
+    return rows
