@@ -1,6 +1,7 @@
 """The CPU time of the controls and the change report of all projects, requested in process."""
 
 import logging
+import time
 from collections.abc import Callable
 from http import HTTPStatus
 from itertools import islice
@@ -49,11 +50,15 @@ def prepare(machine: Machine) -> Callable[[], dict[str, float]]:
 def _measure(client: Client) -> dict[str, float]:
     costs = {}
     for name, (path, count) in _PAGES.items():
-        before = get_cpu_seconds()
+        before = _get_all_cpu_seconds()
         for _ in range(count):
             if (status := client.get(path).status_code) != HTTPStatus.OK:
                 raise RuntimeError(f"{path} returned {status}.")
-        costs[name] = (get_cpu_seconds() - before) / count
-    before = get_cpu_seconds()
+        costs[name] = (_get_all_cpu_seconds() - before) / count
+    before = _get_all_cpu_seconds()
     "".join(iter_csv(islice(iter_rows(ReportScope(projects=None)), _CSV_ROWS), ()))
-    return costs | {f"{_CSV_ROWS:,} rows of its CSV file": get_cpu_seconds() - before}
+    return costs | {f"{_CSV_ROWS:,} rows of its CSV file": _get_all_cpu_seconds() - before}
+
+
+def _get_all_cpu_seconds() -> float:
+    return get_cpu_seconds() + time.process_time()

@@ -33,6 +33,7 @@ def compare_with(
     ours: dict[str, list[float]] = defaultdict(list)
     with ExitStack() as stack:
         home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gatehouse-compare-")))
+        home.chmod(0o755)  # PostgreSQL does not run as root, and its program is in the checkout
         commit = _run_git("rev-parse", "--verify", "--short=8", f"{revision}^{{commit}}")
         checkout = _check_out(commit, home / "checkout")
         saved = (cache or home).resolve() / f"{size}-changes-{projects}-projects-{commit}"
@@ -67,11 +68,12 @@ def _run_git(*arguments: str) -> str:
 
 
 def _check_out(revision: str, checkout: Path) -> Path:
-    """Export the revision, and add this package so that both versions are measured alike."""
+    """Export the revision with its libraries. Add this package, so that both versions are measured alike."""
     archive = checkout.with_suffix(".tar")
     _run_git("archive", "--output", str(archive), revision)
     shutil.unpack_archive(archive, checkout)
     shutil.copytree(ROOT / _PACKAGE, checkout / _PACKAGE, dirs_exist_ok=True)
+    subprocess.run([sys.executable, checkout / "requirements/install.py", "devkit"], check=True)
     return checkout
 
 
@@ -81,7 +83,7 @@ def _start_side(root: Path, arguments: list[str], bytecode: Path) -> Iterator[Me
     # Otherwise only the working tree would have compiled modules.
     variables = {"PYTHONPYCACHEPREFIX": str(bytecode), "PYTHONDONTWRITEBYTECODE": ""}
     with subprocess.Popen(
-        [sys.executable, "-m", "benchmarks.comparison.side", *arguments],
+        [root / ".venv/bin/python", "-m", "benchmarks.comparison.side", *arguments],
         cwd=root, env=os.environ | variables, text=True, start_new_session=True,
         stdin=subprocess.PIPE, stdout=subprocess.PIPE,
     ) as process:  # fmt: skip
