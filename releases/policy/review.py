@@ -175,7 +175,7 @@ class ReviewProgress:
             return frozenset(needed)
         for author in self._reviewing_authors:
             needed |= find_needed_approvers(self._get_rules_for(author), self.reviewers)
-        if self.needs_two_people and (self.substitutes or self.reviewers - self.endorsers):
+        if self._needs_extra_person and (self.substitutes or self.reviewers - self.endorsers):
             needed |= find_needed_approvers(self._two_people, self.reviewers) - self._get_surplus()
         if self.with_reviewers(self.everyone - self.endorsers).quorum.met:
             needed -= self.endorsers if self.reviewers <= self.endorsers else set()

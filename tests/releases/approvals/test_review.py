@@ -64,3 +64,11 @@ def test_scoped_rules_have_no_dead_end(specs, authors, endorsers, has_unknown, r
     counted = len(review.quorum.assignment.keys() | (review.reviewers & endorsers))
     assert counted >= seats + bool(review.get_approvers_of_own_work())
     assert counted > has_unknown
+
+
+def test_unknown_author_adds_nobody_to_two_rules():
+    rules = [QuorumRule("code", 1, frozenset({1, 2})), QuorumRule("risk", 1, frozenset({3}))]
+    review = ReviewProgress(rules, needs_two_people=True)
+    assert review.counts == {"code": (0, 1), "risk": (0, 1)}
+    assert review.with_reviewers({1}).get_needed_people() == {3}
+    assert review.with_reviewers({1, 3}).quorum.met
