@@ -1,13 +1,13 @@
-"""What stops a change request and what it makes worse, for its inbox row."""
+"""What a change request waits for and what it makes worse, for its inbox row."""
 
 from typing import Final
 
+from common.text_lists import join_with_and
 from releases.changes.list_rows import RequestSummary, summarize_blockers
-from releases.reasons import Effect, Reason, Risk
-from releases.reasons.explanation import describe_reasons, select_stops
+from releases.reasons import ApprovalNeed, Effect, Reason, Risk
+from releases.reasons.explanation import count_reviews, select_stops
 from releases.reasons.legacy import read_legacy_risk
 from releases.reasons.stored import parse_reason
-from releases.states import ChangeRequestState
 
 _NOT_WORSE: Final = frozenset({
     Risk.UNCHECKED_ITEM, Risk.MISSING_SCAN, Risk.SUPPRESSED_VULNERABILITY, Risk.MANUAL_EVIDENCE,
@@ -33,8 +33,27 @@ def select_warning(row: RequestSummary) -> Reason | None:
     return next(risks, None)
 
 
-def explain_row(row: RequestSummary) -> str:
-    """Return the first stop, or every unmet approval rule. Needs a row from ``load_requests``."""
+def describe_wait(row: RequestSummary) -> str:
+    """Return who or what a request waits for. Needs a row from ``load_requests``."""
     stops = select_stops(row.state, map(parse_reason, row.details["reasons"] or ()))
-    limit = len(stops) if row.state == ChangeRequestState.AWAITING_APPROVAL else 1
-    return describe_reasons(stops, limit) or summarize_blockers(row)
+    if not stops:
+        return summarize_blockers(row)
+    unmet_rules = [stop for stop in stops if stop.code == ApprovalNeed.MISSING_APPROVALS]
+    if len(unmet_rules) == 1:
+        return f"Waiting for {unmet_rules[0].who}{describe_progress(row)}."
+    if unmet_rules:
+        titles = [str(rule.params["title"]) for rule in unmet_rules]
+        return f"Waiting for {join_with_and(titles)}{describe_progress(row)}."
+    if stops[0].code == ApprovalNeed.UNACCEPTED_RISK:
+        return "Waiting for an approver to accept a serious risk."
+    if len(stops) > 1:
+        return f"{stops[0].message} And {len(stops) - 1} more."
+    return stops[0].message
+
+
+def describe_progress(row: RequestSummary) -> str:
+    """Return a suffix such as " (1 of 2 approvals)"; empty if one approval is enough."""
+    given, required = count_reviews(row.rules)
+    if required <= 1:
+        return ""
+    return f" ({given} of {required} approvals)"

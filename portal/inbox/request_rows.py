@@ -15,15 +15,9 @@ from deployments.trains.states import FINISHED_STATES
 from portal.inbox.explanation import select_warning
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection
-from releases.changes.list_rows import (
-    RequestSummary,
-    get_approvable_rules,
-    is_listed,
-    load_summaries_by_number,
-)
-from releases.reasons.explanation import count_reviews
+from releases.changes.list_rows import RequestSummary, load_summaries_by_number
 from releases.reasons.stored import REASONS_COLUMN
-from releases.states import NOT_APPLICABLE, OPEN_STATES, GateVerdict
+from releases.states import FINAL_STATES, NOT_APPLICABLE, OPEN_STATES, GateVerdict
 
 _DETAILS_SQL: Final = f"""json_build_object(
     'gates', ARRAY(SELECT CASE WHEN g.applicable THEN g.outcome ELSE '{NOT_APPLICABLE}' END
@@ -34,13 +28,13 @@ _DETAILS_SQL: Final = f"""json_build_object(
         WHERE member.change_request_id = cr.number
           AND train.state NOT IN ({", ".join(f"'{state}'" for state in FINISHED_STATES)})))"""  # noqa: S608 -- composed of constants
 _GATE_LABELS: Final = {
-    GateVerdict.FAIL: "failed",
-    GateVerdict.ERROR: "errored",
-    GateVerdict.INCONCLUSIVE: "inconclusive",
-    GateVerdict.WAIVED: "waived",
-    GateVerdict.WARN: "warning{s}",
-    GateVerdict.PASS: "passed",
-    NOT_APPLICABLE: "not applicable",
+    GateVerdict.FAIL: "{count} gate{s} failed",
+    GateVerdict.ERROR: "{count} gate{s} errored",
+    GateVerdict.INCONCLUSIVE: "{count} gate{s} inconclusive",
+    GateVerdict.WAIVED: "{count} gate{s} waived",
+    GateVerdict.WARN: "{count} gate warning{s}",
+    GateVerdict.PASS: "{count} gate{s} passed",
+    NOT_APPLICABLE: "No gate applies",
 }
 """Most serious first."""
 
@@ -79,10 +73,7 @@ def build_request_rows(
 
 
 def _build_row(section: InboxSection, request: RequestSummary, note: str, user: User) -> InboxRow:
-    given, required = count_reviews(request.rules)
-    groups = [] if section.shows_state else get_approvable_rules(request.rules, user)
-    if not section.shows_state and is_listed(request.rules, "can_confirm", user):
-        groups = ["Endorsement"]
+    is_open = request.state in OPEN_STATES
     return InboxRow(
         key=f"CR-{request.number}",
         label=f"CR-{request.number}",
@@ -90,36 +81,36 @@ def _build_row(section: InboxSection, request: RequestSummary, note: str, user: 
         title=f"{request.project} {after_name(request.release, request.project)}",
         environment=request.environment,
         when=request.requested_at,
+        tags=tuple(_list_tags(request)),
         reason=request.reason,
+        scores=tuple(request.details["scores"] or ()) if is_open else (),
+        status=_choose_status(section, request),
         ask=section.describe(request, note, user),
-        risk=select_warning(request),
-        scores=tuple(request.details["scores"] or ()) if request.state in OPEN_STATES else (),
-        badges=tuple(_get_badges(section, request)),
-        gates=_summarize_gates(request.details["gates"]),
-        approvals=f"{given} of {required}" if required and not request.report_only else "",
-        approver_groups=", ".join(groups),
+        risk=None if request.state in FINAL_STATES else select_warning(request),
         is_nested=bool(request.details["train"]),
     )
 
 
-def _get_badges(section: InboxSection, request: RequestSummary) -> Iterator[StatusStyle]:
-    if request.overtaken_by:
-        yield StatusStyle("warn", "versions", f"Overtaken by CR-{request.overtaken_by}")
+def _list_tags(request: RequestSummary) -> Iterator[str]:
     if request.kind != "promotion":
-        yield get_status_style(request.kind)
-    if request.risk in {"high", "critical"}:
-        yield get_status_style(request.risk)
+        yield get_status_style(request.kind).label
     if request.report_only:
-        yield get_status_style("report_only")
+        yield get_status_style("report_only").label
     if request.not_applied:
-        yield get_status_style("items_not_applied")
+        yield get_status_style("items_not_applied").label
+
+
+def _choose_status(section: InboxSection, request: RequestSummary) -> StatusStyle | None:
+    if request.overtaken_by:
+        return StatusStyle("warn", "versions", f"Overtaken by CR-{request.overtaken_by}")
     if section.shows_state:
-        yield get_status_style(request.state)
+        return get_status_style(request.state)
+    return _summarize_gates(request.details["gates"])
 
 
 def _summarize_gates(outcomes: list[str]) -> StatusStyle | None:
     for verdict, label in _GATE_LABELS.items():
         if count := outcomes.count(verdict):
-            noun = label.format(s=pluralize(count))
-            return replace(get_status_style(verdict), label=f"{count} {noun}")
+            text = label.format(count=count, s=pluralize(count))
+            return replace(get_status_style(verdict), label=text)
     return None

@@ -12,16 +12,16 @@ from releases.reasons import Reason
 class InboxRow:
     """A change request, train, finding, condition or configuration change.
 
+    A row has two lines and one status. Longer text is cut, and the item's page has all of it.
+
     Attributes:
         key: Identifies the row across polls, so that it keeps the keyboard focus.
         label: The item's short name, such as ``CR-12``, if it has one.
+        tags: What sets the request apart from an ordinary promotion, such as ``Rollback``.
         reason: Why the item exists, in its author's words.
-        ask: What the user must do or is waiting for, unless the section's title says so.
+        scores: Each changed model's score beside the champion's. They replace ``reason``.
+        ask: What the user must do, or who or what the item waits for.
         risk: The worst risk that the request adds.
-        scores: Each changed model's score beside the champion's.
-        gates: The most serious gate outcome, labeled with its count.
-        approvals: The progress, such as ``1 of 2``.
-        approver_groups: The unmet rules that the user can approve for.
         is_nested: Whether the request belongs to the train above it.
     """
 
@@ -31,12 +31,10 @@ class InboxRow:
     when: datetime | None
     label: str = ""
     environment: str = ""
+    tags: tuple[str, ...] = ()
     reason: str = ""
+    scores: tuple[ScoreSummary, ...] = ()
+    status: StatusStyle | None = None
     ask: str = ""
     risk: Reason | None = None
-    scores: tuple[ScoreSummary, ...] = ()
-    badges: tuple[StatusStyle, ...] = ()
-    gates: StatusStyle | None = None
-    approvals: str = ""
-    approver_groups: str = ""
     is_nested: bool = False

@@ -74,7 +74,7 @@ class InboxSection:
         has_pages: Whether further rows appear on later pages.
         needs_action: Whether the rows are tasks that count toward the inbox badge.
         action_label: The verb that screen readers announce with each row's link.
-        shows_state: Whether rows show the request's state. Off where the title implies it.
+        shows_state: Whether a row's status is the request's state. Otherwise it is the worst gate result.
         train_route: The page that a train's row opens.
         lists_requests: Whether the rows are change requests. Other sections implement
             ``load_rows()``.

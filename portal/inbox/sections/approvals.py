@@ -2,7 +2,16 @@
 
 from typing import Final
 
+from catalog.models import User
+from common.text_lists import join_with_and
+from portal.inbox.explanation import describe_progress
 from portal.inbox.section import InboxSection
+from releases.changes.list_rows import (
+    RequestSummary,
+    awaits_risk_acceptance,
+    get_approvable_rules,
+    is_listed,
+)
 from releases.models.change_request import WAITS_FOR_CALLER_SQL
 
 
@@ -24,6 +33,16 @@ class ApprovalsSection(InboxSection):
     action_label = "Review"
     shows_state = False
     train_route = "deployments:review-train"
+
+    def describe(self, row: RequestSummary, note: str, user: User) -> str:
+        if awaits_risk_acceptance(row.rules):
+            return "Decide on a new serious risk."
+        if is_listed(row.rules, "can_confirm", user):
+            return f"Endorse the request{describe_progress(row)}."
+        titles = get_approvable_rules(row.rules, user)
+        if titles and len(row.rules) > 1:
+            return f"Review for {join_with_and(titles)}{describe_progress(row)}."
+        return f"Review the request{describe_progress(row)}."
 
 
 SECTION: Final = ApprovalsSection()

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from catalog.models import User
-from portal.inbox.explanation import explain_row
+from portal.inbox.explanation import describe_wait
 from portal.inbox.section import InboxSection
 from releases.changes.list_rows import RequestSummary
 from releases.states import UNSUCCESSFUL_STATES, ChangeRequestState
@@ -54,7 +54,7 @@ class BlockedRequestsSection(InboxSection):
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
         if row.state == ChangeRequestState.EXPIRED:
             return "The request expired before it received all required approvals."
-        return f"{explain_row(row)} {note}".strip()
+        return f"{note} {describe_wait(row)}".strip()
 
 
 SECTION: Final = BlockedRequestsSection()

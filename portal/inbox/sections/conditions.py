@@ -40,7 +40,7 @@ class ConditionsSection(InboxSection):
                 when=condition.set_at,
                 reason=condition.text,
                 ask=f"Due {condition.due_on}. Set by {condition.set_by.display_name} in {condition.origin}.",
-                badges=(_OVERDUE,) if condition.state == "overdue" else (),
+                status=_OVERDUE if condition.state == "overdue" else None,
             )
             for condition in Condition.objects.filter(pk__in=ids).for_display()
         ]

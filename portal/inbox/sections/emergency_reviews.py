@@ -21,10 +21,7 @@ class EmergencyReviewsSection(InboxSection):
     action_label = "Review"
 
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
-        return (
-            f"Review this change by {note}. After that, normal changes in the project "
-            "are blocked until it is reviewed."
-        )
+        return f"Review it by {note}, or the project's normal changes are blocked."
 
 
 SECTION: Final = EmergencyReviewsSection()

@@ -17,17 +17,13 @@ class ExpiringWaiversSection(InboxSection):
         WHERE w.waived_by_id = %(caller)s AND w.ended_at IS NULL AND w.expires_at > statement_timestamp()
           AND w.expires_at < statement_timestamp() + interval '7 days'"""
     order = "w.expires_at"
-    note_sql = (
-        "w.gate || ', ' || to_char(w.expires_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') || ' UTC'"
-    )
+    note_sql = """w.gate || ' expires on '
+        || to_char(w.expires_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') || ' UTC'
+    """
     has_pages = False
 
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
-        gate, _, until = note.rpartition(", ")
-        return (
-            f"The waiver of the gate {gate} expires on {until}. Fix the cause or renew the waiver "
-            "before then."
-        )
+        return f"The waiver of the gate {note}."
 
 
 SECTION: Final = ExpiringWaiversSection()

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from catalog.models import User
-from portal.inbox.explanation import explain_row
+from portal.inbox.explanation import describe_wait
 from portal.inbox.section import InboxSection
 from releases.changes.list_rows import RequestSummary
 from releases.models.change_request import WAITS_FOR_CALLER_SQL
@@ -19,15 +19,14 @@ class InProgressSection(InboxSection):
     position = 40
     source = f"""mine JOIN releases_changerequest cr USING (number)
         WHERE cr.state = ANY(%(on_its_way)s) AND NOT {WAITS_FOR_CALLER_SQL}"""
-    note_sql = "CASE WHEN mine.signed THEN 'You approved this request.' ELSE '' END"
+    note_sql = "CASE WHEN mine.signed THEN 'You approved.' ELSE '' END"
 
     def get_parameters(self) -> Mapping[str, Any]:
         deploying_states = {ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING}
         return {"on_its_way": [str(state) for state in sorted(OPEN_STATES | deploying_states)]}
 
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
-        """Describe the pending approvers or the scheduled start."""
-        return f"{note} {explain_row(row)}".strip()
+        return f"{note} {describe_wait(row)}".strip()
 
 
 SECTION: Final = InProgressSection()

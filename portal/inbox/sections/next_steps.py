@@ -36,7 +36,9 @@ class NextStepsSection(InboxSection):
 
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
         reason = _find_reason(row, note)
-        return _MODEL_TASKS.get(reason.actor, reason.explanation) if reason else ""
+        if reason is None:
+            return ""
+        return _MODEL_TASKS.get(reason.actor, reason.next_step)
 
     def get_url(self, row: RequestSummary, note: str) -> str:
         reason = _find_reason(row, note)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from catalog.templatetags.status_styles import StatusStyle
-from catalog.templatetags.ui import own_times, shorten_digests
+from catalog.templatetags.ui import shorten_digests
 from deployments.findings.display import FindingRow, with_condition_text
 from models_registry.models import Finding
 from portal.inbox.row import InboxRow
@@ -51,8 +51,9 @@ def _build_row(finding: Finding) -> InboxRow:
         url=row.url,
         title=row.heading,
         when=finding.found_at,
-        reason=f"{location}: {shorten_digests(own_times(finding.sentence))}",
-        badges=(StatusStyle(row.tone, "alert-triangle", finding.get_severity_display()),),
+        reason=location,
+        status=StatusStyle(row.tone, "alert-triangle", finding.get_severity_display()),
+        ask=shorten_digests(finding.sentence),
     )
 
 

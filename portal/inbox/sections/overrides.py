@@ -23,7 +23,7 @@ class OverridesSection(InboxSection):
     has_pages = False
 
     def describe(self, row: RequestSummary, note: str, user: User) -> str:
-        return f"A deployment restriction was overridden on a request that you approved. {note}"
+        return f"Overridden by {note}"
 
 
 SECTION: Final = OverridesSection()

@@ -6,6 +6,7 @@ from typing import Final
 from django.urls import reverse
 
 from catalog.permissions import Permission
+from catalog.templatetags.ui import after_name
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection, build_can_deploy_sql
 from releases.models import Pin
@@ -37,7 +38,7 @@ class PinnedEnvironmentsSection(InboxSection):
                     "deployments:environment",
                     args=[pin.environment.project.slug, pin.environment.name],
                 ),
-                title=f"{pin.environment.project.slug} {pin.change_request.release}",
+                title=_build_title(pin),
                 environment=pin.environment.name,
                 when=pin.pinned_at,
                 reason="Rollback",
@@ -45,6 +46,11 @@ class PinnedEnvironmentsSection(InboxSection):
             )
             for pin in pins.select_related("environment__project", "change_request__release")
         ]
+
+
+def _build_title(pin: Pin) -> str:
+    project = pin.environment.project.name
+    return f"{project} {after_name(pin.change_request.release.version, project)}"
 
 
 SECTION: Final = PinnedEnvironmentsSection()

@@ -25,7 +25,7 @@ class PipelineRunsSection(InboxSection):
         return (
             f"{note} Fix the cause, then retry."
             if note
-            else f"Start the pipeline's manual run for CR-{row.number}."
+            else f"Run the pipeline for CR-{row.number}."
         )
 
 

@@ -45,12 +45,11 @@ class StoppedTrainsSection(InboxSection):
                 title=train.name,
                 when=train.state_since,
                 reason="Release train",
-                badges=(
-                    replace(
-                        get_status_style("warn" if train.state == TrainState.PAUSED else "failed"),
-                        label=train.get_state_display(),
-                    ),
+                status=replace(
+                    get_status_style("warn" if train.state == TrainState.PAUSED else "failed"),
+                    label=train.get_state_display(),
                 ),
+                ask="Resume the train, or roll it back.",
             )
             for train in ReleaseTrain.objects.filter(pk__in=ids).order_by("pk")
         ]

@@ -12,7 +12,10 @@ from deployments.actions.submit_manual_result import submit_manual_result
 from portal.inbox import sections
 from portal.inbox.query import count_pending_tasks, load_inbox
 from portal.inbox.registry import get_inbox_sections
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 from tests import factories
+from tests.e2e.test_onboarding import sign_in
 from tests.support.browser import axe_violations
 
 COMMITS_OF_TOM = [{"name": "Tom Becker", "email": "tom@example.com"}]
@@ -44,18 +47,26 @@ def pipeline(world):
 def test_row_shows_the_reason_gates_and_approvals(world, as_):
     request = world.approve(world.request(), "tom")
     [row] = load_inbox(factories.person("sofia"), 0).sections[0].rows
-    assert (row.reason, row.ask, row.approvals) == (request.reason, "", "1 of 2")
+    assert (row.reason, row.ask) == (request.reason, "Review for Security (1 of 2 approvals).")
     assert sorted(request.gate_results.values_list("outcome", flat=True)) == ["pass", "warn"]
-    assert (row.gates.label, row.gates.tone) == ("1 warning", "warn")
+    assert (row.status.label, row.status.tone) == ("1 gate warning", "warn")
     text = as_("sofia").get("/").text
-    assert all(value in text for value in (row.reason, row.gates.label, row.approvals))
+    assert all(value in text for value in (row.reason, row.status.label, row.ask))
     assert text.count("Needs your approval") == 1
 
 
-def test_blocking_gate_outranks_other_gates(world):
-    world.request(world.release(tested=False))
+def test_blocked_request_names_its_blocker_without_the_advice(world):
+    request = world.request(world.release(tested=False))
     [row] = load_inbox(factories.person("priya"), 0).sections[0].rows
-    assert (row.gates.label, row.gates.tone) == ("1 inconclusive", "unknown")
+    [blocker] = get_reasons(request, Effect.BLOCK)
+    assert (row.status.label, row.ask) == ("Blocked", blocker.message)
+
+
+def test_request_with_several_unmet_rules_names_the_rules(world):
+    request = world.request()
+    assert get_row_message("priya", request) == (
+        "Waiting for Engineering and Security (0 of 2 approvals)."
+    )
 
 
 def test_manual_deployment_appears_in_deployers_inbox(world, as_):
@@ -76,8 +87,7 @@ def test_approved_request_stays_in_progress_for_its_approver(world):
     request = world.approve(world.request(), "sofia")
     assert get_sections("sofia") == {"In progress": [request.label]}
     assert get_row_message("sofia", request) == (
-        f"You approved this request. Engineering: 0 of 1 approvals. Next step for {world.tom.display_name}: "
-        "Review the request, then approve or reject it."
+        f"You approved. Waiting for {world.tom.display_name} (1 of 2 approvals)."
     )
     world.approve(request, "tom")
     assert get_sections("sofia") == {"In progress": [request.label]}
@@ -178,7 +188,7 @@ def test_inbox_updates_after_back_navigation_and_while_open(shared_world, page):
     page.go_back()
     expect(page.get_by_text("No pending tasks")).to_be_visible()
     expect(
-        page.get_by_text("You approved this request. Engineering: 0 of 1 approvals.")
+        page.get_by_text(f"You approved. Waiting for {shared_world.tom.display_name}")
     ).to_be_visible()
     assert axe_violations(page) == []
 
@@ -192,3 +202,19 @@ def test_inbox_updates_after_back_navigation_and_while_open(shared_world, page):
     page.keyboard.press("k")
     page.keyboard.press("Enter")
     expect(page).to_have_url(re.compile(f"/{second.label}/$"))
+
+
+@pytest.mark.browser
+def test_rows_have_two_lines_and_one_status(shared_world, page, live_server):
+    text = "A reason that goes on and on. " * 6
+    shared_world.request(reason=text)
+    shared_world.request(shared_world.release(tested=False), reason=text)
+    shared_world.reject(shared_world.request(reason=text))
+    sign_in(page, live_server, factories.person("priya"))
+    page.set_viewport_size({"width": 1440, "height": 900})
+    page.goto("/")
+    rows = page.locator(".gh-inbox tbody tr:not(.gh-inbox-group)").all()
+    assert len(rows) == 3
+    assert [row.locator(".gh-badge").count() for row in rows] == [1, 1, 1]
+    line = rows[0].evaluate("row => parseFloat(getComputedStyle(row.cells[0]).lineHeight)")
+    assert all(row.bounding_box()["height"] < 3 * line for row in rows)

@@ -67,9 +67,8 @@ def test_every_reason_code_that_waits_for_a_person_reaches_their_inbox():
                 set_reasons(request, [replace(code(), params=subject)])
                 request.assignees = find_assignees(evaluation)
                 request.save()
-                assert [
-                    row.ask for row in get_tasks(people[code.actor], ("next_steps", "stuck"))
-                ] == [code().explanation]
+                [row] = get_tasks(people[code.actor], ("next_steps", "stuck"))
+                assert row.ask in {code.next_step, code.meaning}
                 assert get_tasks(outsider) == []
                 transaction.set_rollback(True)
 

@@ -55,7 +55,7 @@ def test_inbox_sorts_by_risk_then_newest_first(world, as_):
 
 def test_inbox_lists_only_requests_that_need_the_users_approval(world, as_):
     waiting = world.request()
-    assert "You can approve for Security" in as_("sofia").get("/").content.decode()
+    assert "Review for Security" in as_("sofia").get("/").content.decode()
     world.approve(waiting, "sofia")
     assert "No pending tasks" in as_("sofia").get("/").content.decode()
     assert "No pending tasks" in as_("vera").get("/").content.decode()
@@ -97,7 +97,7 @@ def test_inbox_is_paginated(world, as_):
     client = as_("sofia")
     assert "?page=2" in client.get("/").content.decode()
     second = client.get("/?page=2").content.decode()
-    assert second.count("You can approve for") == 1
+    assert second.count("Review for Security") == 1
     assert client.get("/?page=99").status_code == 200
     assert client.get("/?page=x").status_code == 200
 

@@ -1,4 +1,4 @@
-"""The page, the inbox, mail, the API and the CLI give the same explanation."""
+"""The page, mail, the API and the CLI give the same explanation. The inbox names the same cause."""
 
 import html
 from datetime import timedelta
@@ -32,6 +32,10 @@ def read(team, user, url):
     return " ".join(html.unescape(strip_tags(team.browser(user).get(url).text)).split())
 
 
+def read_inbox(team, user):
+    return read(team, user, reverse("portal:inbox"))
+
+
 def read_api(team, request):
     browser, url = team.browser(team.ann), f"/api/v1/change-requests/{request.number}/"
     verdict = browser.get(f"{url}verdict/").json()
@@ -41,11 +45,10 @@ def read_api(team, request):
 
 
 def read_surfaces(team, request, user):
-    """Return the text of the page, the inbox, the CLI and the mail."""
+    """Return the text of the page, the CLI and the mail."""
     queue_and_send()
     return [
         read(team, user, f"/change-requests/{request.label}/"),
-        read(team, user, reverse("portal:inbox")),
         " ".join(format_reasons(read_api(team, request)["reason_details"])),
         " ".join(" ".join(message.body for message in mail.outbox).split()),
     ]
@@ -56,11 +59,13 @@ def read_surfaces(team, request, user):
 def test_change_that_needs_two_people_says_so_from_the_start(team, authors):
     request = team.request(team.build(*authors))
     assert all("0 of 2" in text for text in read_surfaces(team, request, team.ben))
+    assert "0 of 2" in read_inbox(team, team.ben)
     missing = read_api(team, request)["reason_details"][0]
     assert "author" in missing["message"].lower()
     assert missing["who"] == f"{team.ann.display_name} and {team.ben.display_name}"
     team.approve(request, team.ann)
-    assert all("1 of 2" in text for text in read_surfaces(team, request, team.ben)[:3])
+    assert all("1 of 2" in text for text in read_surfaces(team, request, team.ben)[:2])
+    assert "1 of 2" in read_inbox(team, team.ben)
     verdict = read_api(team, request)
     assert "1 of 2 approvals, 1 missing" in verdict["reasons"][0]
     assert verdict["reason_details"][0]["who"] == team.ben.display_name
@@ -81,8 +86,9 @@ def test_wait_names_who_can_end_it(team):
         "production is locked until it is unlocked: Moving {the} database. "
         "Next step for Ann or a user who can deploy: Unlock the environment."
     )
-    for text in read_surfaces(team, request, team.ann)[:3]:
+    for text in read_surfaces(team, request, team.ann)[:2]:
         assert expected in text
+    assert "Unlock the environment." in read_inbox(team, team.ann)
     assert describe_decision(read_api(team, request)) == "approved, but cannot start yet"
 
 
@@ -92,7 +98,8 @@ def test_blocker_with_several_hints_links_to_the_members(team):
     [blocker] = get_reasons(request, Effect.BLOCK)
     assert "Or withdraw it" in blocker.next_step
     assert f'<a href="{blocker.url}">View members</a>' in team.read(request, team.ann)
-    assert all(blocker.explanation in text for text in read_surfaces(team, request, team.ann)[:3])
+    assert all(blocker.explanation in text for text in read_surfaces(team, request, team.ann)[:2])
+    assert blocker.message in read_inbox(team, team.ann)
 
 
 @pytest.mark.reasons("legacy_blocker", "legacy_wait", "legacy_notice")
@@ -141,7 +148,7 @@ def test_failed_gate_has_the_same_next_step_everywhere(team):
     lines = " ".join(format_check_reasons(check.json()["reasons"]))
     assert blocker.instruction.startswith("Next step for the requester: Fix any failed test")
     assert all(
-        blocker.instruction in text for text in (*read_surfaces(team, request, team.ann)[:3], lines)
+        blocker.instruction in text for text in (*read_surfaces(team, request, team.ann)[:2], lines)
     )
     assert blocker.help_path in lines and blocker.help_path in team.read(request, team.ann)
 
@@ -152,7 +159,7 @@ def test_rejection_has_a_next_step_in_the_log_and_the_mail(team):
     reject(
         request.number, statement_digest=request.statement.digest, comment="Not now", by=team.ben
     )
-    for text in read_surfaces(team, request, team.ann)[2:]:
+    for text in read_surfaces(team, request, team.ann)[1:]:
         assert f"Not now. {Notice.REJECTED().instruction}" in text
 
 

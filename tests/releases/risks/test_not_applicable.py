@@ -33,7 +33,7 @@ def test_gate_without_an_item_is_not_applicable(project):
     evidence = project.read(f"/change-requests/{request.label}/?tab=evidence")
     assert "Not applicable All tests passed" in evidence
     assert "Gate tests not applicable" in evidence
-    assert "1 passed" in project.read("/")
+    assert "1 gate passed" in project.read("/")
 
 
 def test_stored_results_are_marked_and_approvals_stay_valid(project):

@@ -284,4 +284,4 @@ def test_log_mail_and_inbox_say_why_a_review_does_not_count(team, git):
     assert all(f"{git.address}/pulls/1" in text for text in texts)
     for text in (*texts, browser.get(reverse("portal:inbox")).text):
         assert "The reviewer is not linked to an active Gatehouse user (pull request #1" in text
-        assert "usernames to Gatehouse users" in text
+    assert all("usernames to Gatehouse users" in text for text in texts)
