@@ -127,53 +127,25 @@ def find_approvers(
         approvals: the current approvals. For their people the delegations at the time
             of their approval apply, so an approval outlasts the absence it was given in.
     """
-    permitted, memberships, teams, away = members
-    delegations = involvement.delegations
-    times = dict.fromkeys([*permitted, *involvement.direct], at)
+    times = dict.fromkeys([*members.permitted, *involvement.direct], at)
     times |= {approval.person_id: approval.given_at for approval in approvals}
-    roles = _get_roles_by_user(memberships.values())
-    represents: dict[int, set[int]] = defaultdict(set)
-    for person, time in times.items():
-        for origin in delegations.find_origins(person, time):
-            membership, principal = memberships.get(origin.source_membership), origin.principal
-            if membership and principal in permitted and principal in membership.holders:
-                roles[person].add(membership.role)
-                if membership.may_approve:
-                    represents[person].add(principal)
-    people = permitted | {
-        approval.person_id: Approver(approval.person.username, approval.person.display_name)
-        for approval in approvals
-        if approval.person_id in represents and approval.person.is_active
-    }
-    excluded = involvement.without_cross_reviewers()
+    roles, represents = _apply_delegations(members, involvement.delegations, times)
+    people = members.permitted | _find_former_delegates(approvals, represents)
+    own_times = {person: times[person] for person in people}
+    exclusions = involvement.without_cross_reviewers()
     return EligibleApprovers(
         people=people,
         holders={
-            rule.name: _find_matching_users(rule, people, roles, teams, represents)
+            rule.name: _find_matching_users(rule, people, roles, members.teams, represents)
             for rule in rules
         },
-        excluded={
-            person: reason
-            for person, time in times.items()
-            if (reason := excluded.reason(person, time))
-        },
-        endorsers=frozenset(excluded.direct),
-        authors={
-            author: frozenset(
-                pk for pk in people if author in {pk, *delegations.principals_of(pk, times[pk])}
-            )
-            for author in sorted(involvement.cross_reviewers)
-        },
-        contributions={
-            person: reason
-            for person in people
-            if (reason := involvement.reason(person, times[person]))
-        },
+        excluded=_explain_involvement(exclusions, times),
+        endorsers=frozenset(exclusions.direct),
+        authors=_find_author_groups(involvement, own_times),
+        contributions=_explain_involvement(involvement, own_times),
         roles={person: tuple(sorted(slugs)) for person, slugs in roles.items()},
-        away={person: spans for person, spans in away.items() if person in people},
-        count_once=_find_delegation_pairs(
-            {person: times[person] for person in people}, delegations
-        ),
+        away={person: spans for person, spans in members.away.items() if person in people},
+        count_once=_find_delegation_pairs(own_times, involvement.delegations),
     )
 
 
@@ -182,6 +154,57 @@ def find_rule_members(environment: Environment, rules: Sequence[ApprovalRule]) -
     no_involvement = ChangeInvolvement(delegations=load_delegations(environment.project_id))
     members = load_members(environment, rules, no_involvement.delegations)
     return find_approvers(members, rules, no_involvement, (), timezone.now())
+
+
+def _apply_delegations(
+    members: EnvironmentMembers, delegations: Delegations, times: Mapping[int, datetime]
+) -> tuple[dict[int, set[str]], dict[int, set[int]]]:
+    """Return each user's roles with the delegated ones, and whom each delegate may approve for."""
+    roles = _get_roles_by_user(members.memberships.values())
+    represents: dict[int, set[int]] = defaultdict(set)
+    for person, time in times.items():
+        for origin in delegations.find_origins(person, time):
+            membership = members.memberships.get(origin.source_membership)
+            if membership is None or origin.principal not in membership.holders:
+                continue
+            if origin.principal not in members.permitted:
+                continue
+            roles[person].add(membership.role)
+            if membership.may_approve:
+                represents[person].add(origin.principal)
+    return roles, represents
+
+
+def _find_former_delegates(
+    approvals: Sequence[Approval], represents: Mapping[int, set[int]]
+) -> dict[int, Approver]:
+    """Return those who approved as delegates. They count after the absence, too."""
+    return {
+        approval.person_id: Approver(approval.person.username, approval.person.display_name)
+        for approval in approvals
+        if approval.person_id in represents and approval.person.is_active
+    }
+
+
+def _explain_involvement(
+    involvement: ChangeInvolvement, times: Mapping[int, datetime]
+) -> dict[int, str]:
+    reasons = {person: involvement.reason(person, time) for person, time in times.items()}
+    return {person: reason for person, reason in reasons.items() if reason}
+
+
+def _find_author_groups(
+    involvement: ChangeInvolvement, times: Mapping[int, datetime]
+) -> dict[int, frozenset[int]]:
+    """Return each author under cross review → they and their delegates."""
+    groups = {}
+    for author in sorted(involvement.cross_reviewers):
+        groups[author] = frozenset(
+            person
+            for person, time in times.items()
+            if author == person or author in involvement.delegations.principals_of(person, time)
+        )
+    return groups
 
 
 def _get_roles_by_user(memberships: Iterable[RoleGrant]) -> dict[int, set[str]]:

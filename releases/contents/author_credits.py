@@ -63,25 +63,41 @@ def is_protected(environment_id: int) -> bool:
 
 def _credit_commits(row: IncludedVersion, own_commits: Collection[str]) -> Iterator[AuthorCredit]:
     """Yield the version's authors, except those known to have written none of the added commits."""
-    node = row.node
-    listed = {_get_key(person) for commit in row.listed for person in get_commit_people(commit)}
-    added = group_commits_by_person(row.commits, own_commits)
-    own = group_commits_by_person(row.commits, ()).keys() - added.keys() if own_commits else set()
-    is_reported = node.has_list and not node.is_claim
-    is_complete = is_reported and not row.is_truncated and all(map(get_commit_people, row.commits))
+    is_reported = row.node.has_list and not row.node.is_claim
     if is_reported and row.is_deployed and not has_claimed_authors(row.version):
         return
+    is_complete = is_reported and not row.is_truncated and all(map(get_commit_people, row.commits))
+    added = group_commits_by_person(row.commits, own_commits)
+    cleared = _find_cleared_authors(row, own_commits, is_complete=is_complete)
     for credit in _get_credits(row.version):
         key = _get_key(credit.author)
-        if ids := tuple(dict.fromkeys(added.get(key, ()))):
-            yield replace(credit, commits=ids if is_complete else (), latest_commit=ids[0])
-        elif node.is_claim and key in own:
-            continue
-        elif _is_earlier_author(credit.author) and not node.is_claim:
-            if not row.is_base_deployed and not (is_complete and key in listed):
-                yield replace(credit, named_commit="" if node.start else node.base)
-        elif not (is_complete and (key in listed or (credit.author is None and node.is_exact))):
-            yield credit
+        commits = tuple(dict.fromkeys(added.get(key, ())))
+        if commits:
+            yield replace(credit, commits=commits if is_complete else (), latest_commit=commits[0])
+        elif key not in cleared:
+            yield from _credit_without_commit(row, credit)
+
+
+def _find_cleared_authors(
+    row: IncludedVersion, own_commits: Collection[str], *, is_complete: bool
+) -> set[object]:
+    """Return the authors who do not count unless they wrote an added commit."""
+    if row.node.is_claim and own_commits:
+        # Those without another commit are Gatehouse's own name.
+        return set(group_commits_by_person(row.commits, ()))
+    if not is_complete:
+        return set()
+    listed = {_get_key(person) for commit in row.listed for person in get_commit_people(commit)}
+    if row.node.is_exact:
+        listed.add(None)  # the version lists no author
+    return listed
+
+
+def _credit_without_commit(row: IncludedVersion, credit: AuthorCredit) -> Iterator[AuthorCredit]:
+    if row.node.is_claim or not _is_earlier_author(credit.author):
+        yield credit
+    elif not row.is_base_deployed:
+        yield replace(credit, named_commit="" if row.node.start else row.node.base)
 
 
 def group_commits_by_person(

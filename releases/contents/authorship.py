@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from catalog.artifacts.author_accounts import (
     IDENTITY_KINDS,
@@ -59,73 +60,126 @@ class ReleaseAuthors:
         return ReleaseAuthors(self.known, self.legacy_unknown)
 
 
+class _Matching(NamedTuple):
+    """The credits of a change, looked up among the accounts.
+
+    Attributes:
+        bots: the IDs of the service accounts among ``accounts``.
+        unmatched: the credits without a verified identity.
+        claimants: those of them that a user claims, with the user's ID.
+    """
+
+    accounts: dict[IdentityKey, int]
+    bots: set[int]
+    matched: list[tuple[int, AuthorCredit]]
+    unmatched: list[AuthorCredit]
+    claimants: list[tuple[int, AuthorCredit]]
+
+    def is_bot(self, author: Author) -> bool:
+        is_linked = _find_user_id(AuthorCredit(author, ""), self.accounts) in self.bots
+        return is_linked or is_merge_committer(author) or is_dependency_bot(author)
+
+
 def match_authors(credited: Sequence[AuthorCredit]) -> ReleaseAuthors:
     """Match the authors to accounts by email and login; two queries, and one more if some have none.
 
     A version that lists no author counts as having an unknown one.
     """
-    users = find_accounts({key for credit in credited for key in get_identity_keys(credit.author)})
-    accounts = {key: user.pk for key, user in users.items()}
-    bots = {user.pk for user in users.values() if not user.is_person}
-
-    def is_bot(author: Author) -> bool:
-        is_linked = _find_user_id(AuthorCredit(author, ""), accounts) in bots
-        return is_linked or is_merge_committer(author) or is_dependency_bot(author)
-
-    unmatched = [credit for credit in credited if _find_user_id(credit, accounts) is None]
-    matches = [(pk, credit) for credit in credited if (pk := _find_user_id(credit, accounts))]
-    claimants = list(_match_claimants(unmatched))
-    claimed = [credit for _, credit in claimants]
-    matches = [*matches, *claimants][::-1]  # the first credit describes a user
-    own = [
-        credit for credit in credited if not (credit.is_from_skipped_version or credit.is_voucher)
-    ]
-    exact = [credit for credit in own if _is_exact_match(credit, accounts)]
-    # An unverified name cannot show who is behind a commit.
-    writers = [credit for credit in credited if not is_vouched_name(credit.author)]
-    agent_commits = tuple(find_agent_commits(credited, is_bot))
-    unknown = [
-        credit
-        for credit in unmatched
-        if not _is_before_start(credit)
-        and (needs_account(credit.author) or _is_merge_committer_without_author(credit, writers))
-    ]
+    matching = _match(credited)
+    matches = [*matching.matched, *matching.claimants][::-1]  # the first credit describes a user
+    unknown = _select_unknown(matching.unmatched, credited)
+    agent_commits = tuple(find_agent_commits(credited, matching.is_bot))
+    identities = [_get_identities(credit.author) for credit in unknown]
+    if agent_commits:
+        identities.append({})
+    legacy_known, legacy_unknown = _match_by_legacy_rule(credited, matching.accounts)
     return ReleaseAuthors(
         known={pk: _describe_contribution(credit) for pk, credit in matches},
-        other_roles={
-            pk: _describe_contribution(credit)
-            for pk, credit in matches
-            if credit.was_trained or isinstance(credit.author, int)
-        },
-        unknown=(
-            *(_describe_unknown_author(row, is_claimed=row in claimed) for row in unknown),
-            *(row.message for row in agent_commits),
-        ),
-        unmatched=(
-            *(_get_identities(row.author) for row in unknown),
-            *({} for _ in agent_commits[:1]),
-        ),
+        other_roles=_describe_other_roles(matches),
+        unknown=_describe_unknown_authors(unknown, agent_commits, matching),
+        unmatched=tuple(identities),
         agent_commits=agent_commits,
-        declared=tuple(credit for credit in credited if _is_declaration(credit)),
+        declared=tuple(filter(_is_declaration, credited)),
         matches=matches,
-        has_only_bots=not unknown
-        and {pk for pk, _ in matches} <= bots
-        and (bool(matches) or any(is_dependency_bot(credit.author) for credit in credited)),
-        has_former_authors=any(map(_is_before_start, unmatched)),
-        legacy_known=frozenset(_find_user_id(credit, accounts) or 0 for credit in exact),
-        legacy_unknown=tuple(
-            _describe_unknown_author(credit) for credit in own if credit not in exact
-        ),
+        has_only_bots=not unknown and _has_only_bots(credited, matching),
+        has_former_authors=any(map(_is_before_start, matching.unmatched)),
+        legacy_known=legacy_known,
+        legacy_unknown=legacy_unknown,
     )
 
 
 def match_credits(credited: Sequence[AuthorCredit]) -> list[tuple[int, AuthorCredit]]:
     """Return the ID of each user whom ``match_authors`` counts, with the credit."""
+    matching = _match(credited)
+    return [*matching.matched, *matching.claimants]
+
+
+def _match(credited: Sequence[AuthorCredit]) -> _Matching:
     users = find_accounts({key for credit in credited for key in get_identity_keys(credit.author)})
     accounts = {key: user.pk for key, user in users.items()}
-    matches = [(_find_user_id(credit, accounts), credit) for credit in credited]
-    claimants = _match_claimants([credit for pk, credit in matches if pk is None])
-    return [*((pk, credit) for pk, credit in matches if pk), *claimants]
+    bots = {user.pk for user in users.values() if not user.is_person}
+    matched, unmatched = [], []
+    for credit in credited:
+        user_id = _find_user_id(credit, accounts)
+        if user_id is None:
+            unmatched.append(credit)
+        else:
+            matched.append((user_id, credit))
+    return _Matching(accounts, bots, matched, unmatched, list(_match_claimants(unmatched)))
+
+
+def _select_unknown(
+    unmatched: Sequence[AuthorCredit], credited: Sequence[AuthorCredit]
+) -> list[AuthorCredit]:
+    """Return the credits that leave it open who did the work."""
+    # An unverified name cannot show who is behind a commit.
+    writers = [credit for credit in credited if not is_vouched_name(credit.author)]
+    unknown = []
+    for credit in unmatched:
+        if _is_before_start(credit):
+            continue
+        if needs_account(credit.author) or _is_merge_committer_without_author(credit, writers):
+            unknown.append(credit)
+    return unknown
+
+
+def _has_only_bots(credited: Sequence[AuthorCredit], matching: _Matching) -> bool:
+    user_ids = {pk for pk, _ in (*matching.matched, *matching.claimants)}
+    if user_ids:
+        return user_ids <= matching.bots
+    return any(is_dependency_bot(credit.author) for credit in credited)
+
+
+def _describe_other_roles(matches: Sequence[tuple[int, AuthorCredit]]) -> dict[int, str]:
+    return {
+        pk: _describe_contribution(credit)
+        for pk, credit in matches
+        if credit.was_trained or isinstance(credit.author, int)
+    }
+
+
+def _describe_unknown_authors(
+    unknown: Sequence[AuthorCredit], agent_commits: Sequence[AgentCommit], matching: _Matching
+) -> tuple[str, ...]:
+    claimed = [credit for _, credit in matching.claimants]
+    messages = [_describe_unknown_author(row, is_claimed=row in claimed) for row in unknown]
+    messages += [commit.message for commit in agent_commits]
+    return tuple(messages)
+
+
+def _match_by_legacy_rule(
+    credited: Sequence[AuthorCredit], accounts: Mapping[IdentityKey, int]
+) -> tuple[frozenset[int], tuple[str, ...]]:
+    """Return ``legacy_known`` and ``legacy_unknown``."""
+    known, unknown = set(), []
+    for credit in credited:
+        if credit.is_from_skipped_version or credit.is_voucher:
+            continue
+        if _is_exact_match(credit, accounts):
+            known.add(_find_user_id(credit, accounts) or 0)
+        else:
+            unknown.append(_describe_unknown_author(credit))
+    return frozenset(known), tuple(unknown)
 
 
 def _match_claimants(unmatched: Sequence[AuthorCredit]) -> Iterator[tuple[int, AuthorCredit]]:

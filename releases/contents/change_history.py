@@ -6,24 +6,22 @@ The commits are those reachable from the new version and not from the deployed o
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
-from catalog.artifacts.identity import SameContent, find_same_content, shares_digest
 from catalog.models import ArtifactVersion
 from catalog.models.artifact import NULL_COMMIT
+from releases.contents.added_content import AddedContent, find_added_content
 from releases.contents.author_credits import (
     AuthorCredit,
     cover_replaced_prompts,
     credit_included_versions,
     credit_whole,
-    has_claimed_authors,
     is_protected,
     merge_credits,
 )
 from releases.contents.earlier_requests import EarlierRequests
 from releases.contents.included_versions import (
-    NON_CUMULATIVE_KINDS,
     IncludedVersion,
-    compare_versions,
 )
 from releases.contents.past_decisions import (
     find_approved_artifacts,
@@ -32,7 +30,7 @@ from releases.contents.past_decisions import (
     find_retired_ids,
 )
 from releases.contents.version_changes import VersionChange
-from releases.contents.version_graph import VersionGraph, VersionNode, walk
+from releases.contents.version_graph import VersionGraph, walk
 
 
 @dataclass(frozen=True)
@@ -64,6 +62,20 @@ class ChangeHistory:
         return [row for row in self.included if row.node.artifact_id == step.to.artifact_id]
 
 
+class _PastDecisions(NamedTuple):
+    """What the environment's past means for the changed artifacts, by their IDs.
+
+    Attributes:
+        approved: their content was approved there, so their authors do not count again.
+        disputed: their authors count although the commit is deployed or was approved.
+        returning: those that bring back approved content or a deployed commit.
+    """
+
+    approved: set[int]
+    disputed: set[int]
+    returning: set[int]
+
+
 def find_change_history(
     environment_id: int,
     steps: Sequence[VersionChange],
@@ -86,94 +98,121 @@ def find_change_history(
     changed = [step for step in steps if step.changes_content_or_commit]
     if not changed:
         return ChangeHistory(credit_whole(repeated_items), repeated, {}, whole=repeated_items)
-    same = find_same_content([step.to for step in changed])
-    graph = changed[0].graph
-    # Another registration can be older than the versions that the shared graph has read.
-    if graph is None or any(same.values()):
-        graph = VersionGraph((step.to, None) for step in changed)
-    registrations = _find_registrations(changed, same, graph)
-    walks = [(step, row) for step, row in registrations if _is_compared(step, row, graph)]
-    pairs = [(row.pk, step.deployed_id) for step, row in walks]
-    differences = [
-        difference
-        for (step, row), difference in zip(
-            walks, compare_versions(graph, pairs, environment_id), strict=True
-        )
-        if not _is_superseded(row, graph.nodes[step.to.pk], graph)
-    ]
-    included = {row.node.pk: row for difference in differences for row in difference.included}
-    whole = [(step, row) for step, row in registrations if not _is_compared(step, row, graph)]
 
-    commits = {row.commit: "" for _, row in whole if row.commit}
-    commits |= {key: "" for difference in differences for key in sorted(difference.built_commits)}
-    for row in sorted(included.values(), key=lambda row: not row.node.is_claim):
-        commits |= {commit["id"]: commit["title"] for commit in row.commits}
-
+    added = find_added_content(environment_id, changed)
     requests = requests or EarlierRequests(environment_id)
+    past = _find_past_decisions(environment_id, requests, changed, added, is_disputed=is_disputed)
+    originals = []
+    if counts_rebuilds:
+        originals = _find_original_builds(changed, past.returning - past.approved, added.graph)
+        past.disputed.update(row.node.artifact_id for row in originals)
+    unapproved = _select_unapproved(added, past, originals)
+    whole = _select_unapproved_whole(added, past)
+    credited = _credit_authors(environment_id, changed, added, unapproved, whole)
+    versions = _list_versions(added)
+    return ChangeHistory(
+        credits=credited + credit_whole(repeated_items),
+        versions=[*versions, *repeated],
+        commits=added.commits,
+        claimed_starts=[row for row in unapproved if row.names_running_commit],
+        unlisted_starts=[row for row in unapproved if row.omits_earlier_commits],
+        contradicted=[
+            row for row in versions if row.token_commit and row.artifact_id not in past.approved
+        ],
+        included=[row for row in unapproved if not row.is_deployed],
+        whole=[*whole, *repeated_items],
+        returning=past.disputed,
+    )
+
+
+def _find_past_decisions(
+    environment_id: int,
+    requests: EarlierRequests,
+    changed: Sequence[VersionChange],
+    added: AddedContent,
+    *,
+    is_disputed: bool,
+) -> _PastDecisions:
+    """Authors do not decide alone on the return of quarantined, rejected or retired content."""
     approved = find_approved_artifacts(requests, changed)
-    returning = approved | {row.node.artifact_id for row in included.values() if row.is_deployed}
-    disputed = find_disputed_artifacts(
-        requests, [step for step in changed if step.to.artifact_id in returning]
-    )
-    disputed |= find_retired_ids(
-        environment_id,
-        {step.to.artifact_id for step in changed if step.deployed_id is None} & approved,
-    )
+    deployed = {row.node.artifact_id for row in added.included.values() if row.is_deployed}
+    returning = approved | deployed
+
+    returning_steps = [step for step in changed if step.to.artifact_id in returning]
+    disputed = find_disputed_artifacts(requests, returning_steps)
+    absent = {step.to.artifact_id for step in changed if step.deployed_id is None}
+    disputed |= find_retired_ids(environment_id, absent & approved)
     if is_disputed:
         disputed |= returning
     approved -= disputed
+
     # An ancestor adds no commit, but can bring back one that approvers saw only together with its revert.
-    if (
-        older := {step.to.artifact_id for step in changed if step.undone} - approved
-    ) and is_protected(environment_id):
-        disputed |= older
-    rebuilds = [step for step in changed if step.to.artifact_id in returning - approved]
-    originals = _find_original_builds(rebuilds, graph) if counts_rebuilds else []
-    disputed |= {row.node.artifact_id for row in originals}
-    # Authors do not decide alone on the return of such a version, or a quarantined, rejected or retired one.
-    unapproved = [
-        replace(row, commits=row.listed, is_deployed=False)
-        if row.is_deployed and row.node.artifact_id in disputed
-        else row
-        for row in included.values()
-        if row.node.artifact_id not in approved
+    ancestors = {step.to.artifact_id for step in changed if step.undone} - approved
+    if ancestors and is_protected(environment_id):
+        disputed |= ancestors
+    return _PastDecisions(approved, disputed, returning)
+
+
+def _select_unapproved(
+    added: AddedContent, past: _PastDecisions, originals: Sequence[IncludedVersion]
+) -> list[IncludedVersion]:
+    """Return the versions with a history whose authors count."""
+    unapproved = []
+    for row in added.included.values():
+        if row.node.artifact_id in past.approved:
+            continue
+        if row.is_deployed and row.node.artifact_id in past.disputed:
+            unapproved.append(replace(row, commits=row.listed, is_deployed=False))
+        else:
+            unapproved.append(row)
+    return unapproved + [row for row in originals if row.node.pk not in added.included]
+
+
+def _select_unapproved_whole(
+    added: AddedContent, past: _PastDecisions
+) -> list[tuple[int, ArtifactVersion]]:
+    return [
+        (step.to.artifact_id, version)
+        for step, version in added.whole
+        if step.to.artifact_id not in past.approved
     ]
-    unapproved += [row for row in originals if row.node.pk not in included]
-    items = [(step.to.artifact_id, row) for step, row in whole]
-    items = [(part, row) for part, row in items if part not in approved]
-    credited = [*credit_whole(items), *credit_included_versions(unapproved, environment_id)]
+
+
+def _list_versions(added: AddedContent) -> list[ArtifactVersion]:
+    versions = {pk: row.version for pk, row in added.included.items()}
+    for _, version in added.registrations:
+        versions[version.pk] = version
+    return list(versions.values())
+
+
+def _credit_authors(
+    environment_id: int,
+    changed: Sequence[VersionChange],
+    added: AddedContent,
+    unapproved: Sequence[IncludedVersion],
+    whole: Sequence[tuple[int, ArtifactVersion]],
+) -> list[AuthorCredit]:
+    credited = [*credit_whole(whole), *credit_included_versions(unapproved, environment_id)]
     credited = cover_replaced_prompts(credited, changed, unapproved)
+    covered = _find_covered_versions(unapproved)
     # CI's report for a digest makes up for an earlier one without authors. A claim does not.
-    covered = _find_covered_versions(unapproved) | {
-        row.pk
-        for step, row in registrations
-        if row != step.to and not graph.nodes[step.to.pk].is_claim
-    }
+    for step, version in added.registrations:
+        if version != step.to and not added.graph.nodes[step.to.pk].is_claim:
+            covered.add(version.pk)
     credited = [
         row for row in credited if row.author is not None or row.version_ids[0] not in covered
     ]
-    versions = {pk: row.version for pk, row in included.items()} | {
-        row.pk: row for _, row in registrations
-    }
-    return ChangeHistory(
-        merge_credits(credited, {step.to.pk for step in changed}) + credit_whole(repeated_items),
-        [*versions.values(), *repeated],
-        commits,
-        [row for row in unapproved if row.names_running_commit],
-        [row for row in unapproved if row.omits_earlier_commits],
-        [row for row in versions.values() if row.token_commit and row.artifact_id not in approved],
-        included=[row for row in unapproved if not row.is_deployed],
-        whole=[*items, *repeated_items],
-        returning=disputed,
-    )
+    return merge_credits(credited, {step.to.pk for step in changed})
 
 
 def _find_original_builds(
-    steps: Sequence[VersionChange], graph: VersionGraph
+    steps: Sequence[VersionChange], artifact_ids: Collection[int], graph: VersionGraph
 ) -> list[IncludedVersion]:
     """Return the other builds of each new digest's commit: those of CI, and the deployed one."""
     nodes = []
-    for step in (step for step in steps if step.changes_content and step.to.commit):
+    for step in steps:
+        if not (step.to.artifact_id in artifact_ids and step.changes_content and step.to.commit):
+            continue
         present = {row.version.pk for row in step.present}
         nodes += [
             node
@@ -194,35 +233,6 @@ def _find_original_builds(
         )
         for node in nodes
     ]
-
-
-def _find_registrations(
-    steps: Sequence[VersionChange], same: SameContent, graph: VersionGraph
-) -> list[tuple[VersionChange, ArtifactVersion]]:
-    """Return each requested version with the earlier registrations of its digest, and CI's of a claim's."""
-    return [
-        (step, row)
-        for step in steps
-        if step.changes_content or step.to.commit or not graph.nodes[step.to.pk].is_claim
-        for row in (step.to, *(same[step.to.pk] if step.changes_content else ()))
-        if shares_digest(step.to, row)
-        and (row.pk <= step.to.pk or row.pk == graph.get_original(step.to.pk).pk)
-    ]
-
-
-def _is_compared(step: VersionChange, version: ArtifactVersion, graph: VersionGraph) -> bool:
-    """Return whether a registration of the requested digest has a history to compare."""
-    if version.artifact_id != step.to.artifact_id or version.artifact.kind in NON_CUMULATIVE_KINDS:
-        return False
-    return graph.get_original(version.pk).pk == version.pk
-
-
-def _is_superseded(version: ArtifactVersion, requested: VersionNode, graph: VersionGraph) -> bool:
-    """Return whether CI registered the digest again, with an exact history that has this one's commit."""
-    node = graph.nodes[version.pk]
-    if node is requested or node.is_claim or requested.is_claim or has_claimed_authors(version):
-        return False
-    return requested.is_exact and node.has_list and node.commit in graph.get_commit_ids(requested)
 
 
 def _find_covered_versions(rows: Sequence[IncludedVersion]) -> set[int]:

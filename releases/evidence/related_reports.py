@@ -11,6 +11,7 @@ from collections.abc import Set as AbstractSet
 from django.db.models import Q, prefetch_related_objects
 
 from catalog.artifacts.identity import find_same_content, shares_digest
+from catalog.models import ArtifactVersion
 from releases.contents.same_releases import find_same_releases
 from releases.evidence.current_reports import (
     CurrentReports,
@@ -43,50 +44,83 @@ def load_related_reports(
         copies: the IDs of the releases with the same digests.
         own: the reports about the versions and their release.
     """
-    versions = [item.artifact_version for item in items]
-    same = find_same_content(versions)
-    aliases = {
-        version.pk: {
-            other.pk
-            for other in same[version.pk]
-            if shares_digest(version, other)
-            and (other.artifact_id, other.digest) != (version.artifact_id, version.digest)
-        }
-        for version in versions
-    }
-    source_copies = {
-        pk: {row.pk for row in find_same_releases(load_release_versions(pk))} if pk else set()
-        for pk in {item.source_id for item in items}
-    }
+    aliases = _find_aliases([item.artifact_version for item in items])
+    source_copies = _find_source_copies(items)
     releases = set(copies - {release_id}).union(*source_copies.values())
+    alias_ids = set().union(*aliases.values())
     has_earlier = earlier.of_release or any(earlier.by_version.values())
-    if not (releases or any(aliases.values()) or has_earlier):
+    if not (releases or alias_ids or has_earlier):
         return {}
-    condition = Q(release__in=releases) | Q(artifact_version__in=set().union(*aliases.values()))
+    condition = Q(release__in=releases) | Q(artifact_version__in=alias_ids)
     rows = load_reports(condition & Q(kind__in=kinds))
+
     related = {}
     for item in items:
-        version = item.artifact_version
+        version_id = item.artifact_version_id
         others = (copies | source_copies[item.source_id]) - {release_id, item.source_id}
-        inherited = [
-            row
-            for row in (*earlier.by_version[version.pk], *earlier.of_release)
-            if row.kind in kinds and not row.replaced_by_id
-        ]
-        for kind in {row.kind for row in (*rows, *inherited)}:
-            of_item = [
-                row
-                for row in rows
-                if row.kind == kind
-                and (row.release_id in others or row.artifact_version_id in aliases[version.pk])
-            ]
-            of_item += [row for row in inherited if row.kind == kind]
-            by_subject = defaultdict(list)
-            for row in exclude_rerun_reports(of_item, own[version.pk, kind].rows):
-                if _is_read_by_gates(row):
-                    by_subject[row.release_id, row.artifact_version_id].append(row)
-            related[version.pk, kind] = list(by_subject.values())
+        reports = _select_reports_about(rows, others, aliases[version_id])
+        reports += _select_inherited_reports(earlier, version_id, kinds)
+        for kind, of_kind in _group_by_kind(reports).items():
+            related[version_id, kind] = _group_by_subject(of_kind, own[version_id, kind])
     return build_current_reports(related)
+
+
+def _find_aliases(versions: Sequence[ArtifactVersion]) -> dict[int, set[int]]:
+    """Return version ID → the versions with its content under another artifact or digest."""
+    same = find_same_content(versions)
+    aliases: dict[int, set[int]] = {version.pk: set() for version in versions}
+    for version in versions:
+        for other in same[version.pk]:
+            is_same_name = (other.artifact_id, other.digest) == (
+                version.artifact_id,
+                version.digest,
+            )
+            if shares_digest(version, other) and not is_same_name:
+                aliases[version.pk].add(other.pk)
+    return aliases
+
+
+def _find_source_copies(items: Sequence[ReleaseItem]) -> dict[int | None, set[int]]:
+    """Return the ID of each item's source release → the releases with the same digests."""
+    copies: dict[int | None, set[int]] = {None: set()}
+    for item in items:
+        if item.source_id and item.source_id not in copies:
+            releases = find_same_releases(load_release_versions(item.source_id))
+            copies[item.source_id] = {release.pk for release in releases}
+    return copies
+
+
+def _select_reports_about(
+    rows: Sequence[Evidence], release_ids: Collection[int], version_ids: Collection[int]
+) -> list[Evidence]:
+    return [
+        row
+        for row in rows
+        if row.release_id in release_ids or row.artifact_version_id in version_ids
+    ]
+
+
+def _select_inherited_reports(
+    earlier: EarlierReports, version_id: int, kinds: Collection[str]
+) -> list[Evidence]:
+    rows = (*earlier.by_version[version_id], *earlier.of_release)
+    return [row for row in rows if row.kind in kinds and not row.replaced_by_id]
+
+
+def _group_by_kind(rows: Sequence[Evidence]) -> Mapping[str, list[Evidence]]:
+    by_kind = defaultdict(list)
+    for row in rows:
+        by_kind[row.kind].append(row)
+    return by_kind
+
+
+def _group_by_subject(rows: Sequence[Evidence], own: CurrentReports) -> list[list[Evidence]]:
+    """Return the reports that still count, in one list for each version or release."""
+    by_subject = defaultdict(list)
+    for row in exclude_rerun_reports(rows, own.rows):
+        if _is_read_by_gates(row):
+            by_subject[row.release_id, row.artifact_version_id].append(row)
+    return list(by_subject.values())
 
 
 def _is_read_by_gates(report: Evidence) -> bool:

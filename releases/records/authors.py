@@ -42,31 +42,47 @@ def list_authors(
     accounts: Accounts,
 ) -> list[Party]:
     """Return the authors that an evaluation found, and the dependency bots, with their commits."""
-    unknown = [identify(author, {}) for author in request.unknown_authors or ()]
-    parties: dict[str, Party] = {_get_key(party): party for party in unknown}
-    parties |= {_get_key({"user": pk}): {"user": pk} for pk in summary.authors}
-    unlisted, own = set(), {key: set[str]() for key in parties}
+    parties = _index_evaluated_authors(summary, request)
     commits = _group_provider_commits(summary)
+    own_commits: dict[str, set[str]] = defaultdict(set)
+    has_unlisted_commits = set()
     for author, commit, is_first in _iter_authors(summary, request, versions):
-        party = identify(author, {})
-        if not party or _get_key(party) not in parties:
-            party = identify(author, accounts)
-        if is_dependency_bot(author):  # linking its address to a person does not show who used it
-            party = (
-                party if party.get("is_bot") and _get_key(party) in parties else {"is_bot": True}
-            )
-            parties.setdefault(_get_key(party), party)
-        if party and (key := _get_key(party)) in parties:
-            parties[key] |= party
-            commits[key].add(commit)
-            own.setdefault(key, set()).update([commit] if is_first else ())
-            unlisted |= set() if commit else {key}
+        party = _find_party(author, parties, accounts)
+        if not party:
+            continue
+        key = _get_key(party)
+        parties.setdefault(key, {}).update(party)
+        commits[key].add(commit)
+        if is_first:
+            own_commits[key].add(commit)
+        if not commit:
+            has_unlisted_commits.add(key)
+
     for key, party in parties.items():
-        if commits[key] and key not in unlisted:
+        if commits[key] and key not in has_unlisted_commits:
             party["commits"] = sorted(commits[key])
         if party.get("is_bot") or "identity" in party:
-            party["own_commits"] = sorted(own[key])
+            party["own_commits"] = sorted(own_commits[key])
     return list(parties.values())
+
+
+def _index_evaluated_authors(summary: StoredSummary, request: ChangeRequest) -> dict[str, Party]:
+    parties = [identify(author, {}) for author in request.unknown_authors or ()]
+    parties += [Party(user=pk) for pk in summary.authors]
+    return {_get_key(party): party for party in parties}
+
+
+def _find_party(
+    author: Mapping[str, str], parties: Mapping[str, Party], accounts: Accounts
+) -> Party | None:
+    """Return who the author of a commit is, if that is one of the parties or a dependency bot."""
+    party = identify(author, {})
+    if not party or _get_key(party) not in parties:
+        party = identify(author, accounts)
+    is_listed = bool(party) and _get_key(party) in parties
+    if is_dependency_bot(author) and not (is_listed and party.get("is_bot")):
+        return {"is_bot": True}  # linking its address to a person does not show who used it
+    return party if is_listed else None
 
 
 def _group_provider_commits(summary: StoredSummary) -> defaultdict[str, set[str]]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from itertools import combinations
-from typing import Any, NotRequired, TypedDict
+from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from releases.contents.parties import Origin, Party
 from releases.contents.stored_summary import AuthorSource
@@ -43,6 +43,34 @@ class IndependenceResult(TypedDict):
     statements: NotRequired[list[tuple[int | None, int]]]
 
 
+class _Contributors(NamedTuple):
+    """The people behind the commits.
+
+    Attributes:
+        origins: by commit ID.
+        authors: with the people behind bots, and without those who only merged.
+        judged: those whom an approver must be independent of.
+    """
+
+    origins: Mapping[str, Origin]
+    authors: list[Party]
+    mergers: list[Party]
+    judged: list[Party]
+
+
+class _Reviewers(NamedTuple):
+    """The people who approved or endorsed.
+
+    Attributes:
+        acts_for: user ID → the user, and everyone whose delegate they were.
+        has_two: whether they are at least two people. A delegate counts as their principal.
+    """
+
+    approvers: list[int]
+    acts_for: dict[int, set[int]]
+    has_two: bool
+
+
 def build_assessment(authorship: Authorship) -> dict[str, Any]:
     """Return the fields of an ``Assessment``."""
     return {
@@ -55,63 +83,122 @@ def build_assessment(authorship: Authorship) -> dict[str, Any]:
 
 
 def assess_independence(authorship: Authorship) -> IndependenceResult:
-    """Two people are independent of any one author, known or not. A delegate counts as their principal."""
-    origins = {commit: row for row in authorship["origins"] for commit in row["commits"]}
-    mergers = [party for party in authorship["authors"] if _only_merged(party, origins)]
-    authors = [party for party in authorship["authors"] if party not in mergers]
-    writers = _find_hidden_writers(authorship)
-    decisions = authorship["decisions"]
-    people = {row["user"]: {row["user"], *row["principals"]} for row in decisions}
-    approvers = [row["user"] for row in decisions if row["is_approval"]]
-    has_two = any(first.isdisjoint(second) for first, second in combinations(people.values(), 2))
-
-    # A rollback returns to content that ran there, so its authors may approve it.
-    judged = [] if authorship["is_rollback"] else [*authors, *writers, *authorship["skipped"]]
-    unreviewed = get_user_ids(party for party in judged if not _is_reviewed(party, origins))
-    if has_two:
-        unreviewed.difference_update(authorship.get("cross_reviewed", ()))
-    impartial = [pk for pk in approvers if people[pk].isdisjoint(unreviewed)]
-    has_own_approval = len(impartial) < len(approvers)
-    # An author who approved as a delegate does not spoil the absent user's own approval.
-    is_met_without_authors = len(impartial) >= max(authorship["required"], 1)
-    has_spare = is_met_without_authors or (
-        has_two and (len(decisions) > authorship["required"] or authorship["needs_two_people"])
-    )
-    is_self_approved = (has_own_approval and not has_spare) or any(
-        pk in authorship["excluded"] for pk in approvers
-    )
-    doubts = [doubt.value for doubt in _find_doubts(authorship, origins)] if judged else []
-
-    if is_self_approved or not (approvers or authorship["is_reviewed"]):
-        independent = Independence.NO
-    elif authorship["is_report_only"] or (doubts and not has_two):
-        # In report-only mode, the pipeline deploys whatever it has, whether or not that was reviewed.
-        independent = Independence.UNKNOWN
-    else:
-        independent = Independence.YES
-    author_ids = get_user_ids([*authors, *writers, *authorship["skipped"]])
-    merger_ids = get_user_ids(mergers).union(authorship.get("mergers", ()))
+    """Two people are independent of any one author, known or not."""
+    contributors = _find_contributors(authorship)
+    reviewers = _find_reviewers(authorship)
+    is_self_approved = _is_self_approved(authorship, contributors, reviewers)
+    doubts, covered_doubts = _split_doubts(authorship, contributors, reviewers)
+    independent = _decide(authorship, reviewers, doubts, is_self_approved=is_self_approved)
+    is_cross_review = independent == Independence.YES and _has_author(reviewers, contributors)
+    author_ids = get_user_ids([*contributors.authors, *authorship["skipped"]])
+    merger_ids = get_user_ids(contributors.mergers).union(authorship.get("mergers", ()))
     result: IndependenceResult = {
         "independent": independent.value,
         "is_self_approved": is_self_approved,
-        "is_cross_review": independent == Independence.YES
-        and any(people[pk] & get_user_ids(judged) for pk in approvers),
+        "is_cross_review": is_cross_review,
         # An import deploys nothing, and the authors of an image in a cluster cannot be known.
-        "doubts": [] if has_two or authorship["is_import"] else doubts,
-        "covered_doubts": doubts if has_two and not is_self_approved else [],
+        "doubts": [] if authorship["is_import"] else doubts,
+        "covered_doubts": [] if is_self_approved else covered_doubts,
         "authors": sorted(author_ids),
-        "unmatched": [
-            party.get("identity", {}) for party in (*authors, *writers) if is_unknown(party)
-        ],
+        "unmatched": [row.get("identity", {}) for row in contributors.authors if is_unknown(row)],
         "merged_by": sorted(merger_ids - author_ids),
     }
-    if authorship.get("author_source") and judged:
-        result["basis"] = _get_basis(authorship, origins)
-    if authorship.get("has_unvouched_model") and judged and not has_two:
+    _add_basis(result, authorship, contributors, reviewers)
+    return result
+
+
+def _find_contributors(authorship: Authorship) -> _Contributors:
+    origins = {commit: row for row in authorship["origins"] for commit in row["commits"]}
+    authors, mergers = [], []
+    for party in authorship["authors"]:
+        if _only_merged(party, origins):
+            mergers.append(party)
+        else:
+            authors.append(party)
+    authors += _find_hidden_writers(authorship)
+    if authorship["is_rollback"]:
+        # A rollback returns to content that ran there, so its authors may approve it.
+        return _Contributors(origins, authors, mergers, judged=[])
+    return _Contributors(origins, authors, mergers, judged=[*authors, *authorship["skipped"]])
+
+
+def _find_reviewers(authorship: Authorship) -> _Reviewers:
+    approvers, acts_for = [], {}
+    for decision in authorship["decisions"]:
+        user = decision["user"]
+        acts_for[user] = {user, *decision["principals"]}
+        if decision["is_approval"]:
+            approvers.append(user)
+    pairs = combinations(acts_for.values(), 2)
+    return _Reviewers(approvers, acts_for, any(one.isdisjoint(other) for one, other in pairs))
+
+
+def _is_self_approved(
+    authorship: Authorship, contributors: _Contributors, reviewers: _Reviewers
+) -> bool:
+    """Return whether the change needed the approval of someone who was involved in it."""
+    if any(pk in authorship["excluded"] for pk in reviewers.approvers):
+        return True
+    unreviewed = get_user_ids(
+        party for party in contributors.judged if not _is_reviewed(party, contributors.origins)
+    )
+    if reviewers.has_two:
+        unreviewed.difference_update(authorship.get("cross_reviewed", ()))
+    impartial = [pk for pk in reviewers.approvers if reviewers.acts_for[pk].isdisjoint(unreviewed)]
+    if len(impartial) == len(reviewers.approvers):
+        return False
+    # An author who approved as a delegate does not spoil the absent user's own approval.
+    if len(impartial) >= max(authorship["required"], 1):
+        return False
+    if not reviewers.has_two:
+        return True
+    has_spare_decision = len(authorship["decisions"]) > authorship["required"]
+    return not (has_spare_decision or authorship["needs_two_people"])
+
+
+def _split_doubts(
+    authorship: Authorship, contributors: _Contributors, reviewers: _Reviewers
+) -> tuple[list[str], list[str]]:
+    """Return the doubts that remain, and those that a second person makes up for."""
+    if not contributors.judged:
+        return [], []
+    doubts = [doubt.value for doubt in _find_doubts(authorship, contributors.origins)]
+    if reviewers.has_two:
+        return [], doubts
+    return doubts, []
+
+
+def _decide(
+    authorship: Authorship, reviewers: _Reviewers, doubts: list[str], *, is_self_approved: bool
+) -> Independence:
+    if is_self_approved:
+        return Independence.NO
+    if not reviewers.approvers and not authorship["is_reviewed"]:
+        return Independence.NO
+    # In report-only mode, the pipeline deploys whatever it has, whether or not that was reviewed.
+    if authorship["is_report_only"] or doubts:
+        return Independence.UNKNOWN
+    return Independence.YES
+
+
+def _has_author(reviewers: _Reviewers, contributors: _Contributors) -> bool:
+    authors = get_user_ids(contributors.judged)
+    return any(reviewers.acts_for[pk] & authors for pk in reviewers.approvers)
+
+
+def _add_basis(
+    result: IndependenceResult,
+    authorship: Authorship,
+    contributors: _Contributors,
+    reviewers: _Reviewers,
+) -> None:
+    """Add the optional fields, which say how the authors are known."""
+    if contributors.judged and authorship.get("author_source"):
+        result["basis"] = _get_basis(authorship, contributors.origins)
+    if contributors.judged and authorship.get("has_unvouched_model") and not reviewers.has_two:
         result["rests_on_registry_name"] = True
     if statements := authorship.get("statements"):
         result["statements"] = [(row["author"].get("user"), row["by"][0]) for row in statements]
-    return result
 
 
 def _get_basis(authorship: Authorship, origins: Mapping[str, Origin]) -> str:

@@ -1,8 +1,9 @@
 """Reconstruct what the evaluations of version 0.5.0 and earlier did not store."""
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from itertools import product
 from typing import Final
 
 from catalog.artifacts.author_accounts import needs_account
@@ -17,6 +18,9 @@ from releases.records.authorship import get_user_ids, identify, is_unknown
 from releases.rules.gates.gate_finding import KNOWN_AUTHORS_GATE
 from releases.states import GateVerdict
 from report_formats.discovery import get_test_kinds
+
+type _Builds = Mapping[tuple[int, str], ArtifactVersion]
+"""By artifact ID and commit."""
 
 _TEST_STATUS_SQL: Final = """
 SELECT cr.number, (
@@ -45,47 +49,71 @@ WHERE cr.number = ANY(%(numbers)s::bigint[])
 def complete_legacy_evaluations(legacy: Sequence[ChangeRequest]) -> dict[int, StoredSummary]:
     """Return each request's ``summary``, and set its ``tests`` and ``unknown_authors`` without saving."""
     summaries = {row.pk: StoredSummary.parse(row.summary) for row in legacy if row.summary}
+    items = _load_items(legacy)
+    older = [request for request in legacy if request.summary is None]
+    if older:
+        summaries |= _summarize_before_0_5(older, items)
+    builds = _load_first_builds(items.values(), summaries.values())
+    for request in legacy:
+        summary = summaries[request.pk]
+        summaries[request.pk] = _add_versions(request, summary, items[request.release_id], builds)
+    return summaries
+
+
+def _load_items(requests: Sequence[ChangeRequest]) -> Mapping[int, list[ArtifactVersion]]:
+    """Return release ID → its versions."""
     items = defaultdict(list)
-    rows = ReleaseItem.objects.filter(release__in={request.release_id for request in legacy})
+    rows = ReleaseItem.objects.filter(release__in={request.release_id for request in requests})
     for item in rows.select_related("artifact_version__artifact").order_by("pk"):
         items[item.release_id].append(item.artifact_version)
-    if older := [request for request in legacy if request.summary is None]:
-        summaries |= _summarize_before_0_5(older, items)
+    return items
+
+
+def _load_first_builds(
+    items: Iterable[Sequence[ArtifactVersion]], summaries: Iterable[StoredSummary]
+) -> _Builds:
     built = ArtifactVersion.objects.filter(
-        artifact__in={row.artifact_id for versions in items.values() for row in versions},
-        commit__in={commit for request in legacy for commit in summaries[request.pk].commits},
+        artifact__in={version.artifact_id for versions in items for version in versions},
+        commit__in={commit for summary in summaries for commit in summary.commits},
     ).order_by("artifact_id", "commit", "pk")
-    builds = {(row.artifact_id, row.commit): row for row in built.distinct("artifact_id", "commit")}
-    for request in legacy:
-        summary, running = summaries[request.pk], request.running or ()
-        changed = [
-            row
-            for row in items[request.release_id]
-            if all(row.digest != old["digest"] for old in running)
-        ]
-        versions = {row.pk: row for row in changed} | {
-            skipped.pk: skipped
-            for row in changed
-            for commit in summary.commits
-            if (skipped := builds.get((row.artifact_id, commit)))
-        }
-        first = [
-            row for row in changed if all(row.artifact.name != old["artifact"] for old in running)
-        ]
-        summaries[request.pk] = replace(
-            summary,
-            versions=sorted(versions),
-            author_counts=[_count_evaluated_authors(versions[pk]) for pk in sorted(versions)],
-            is_rollback=request.kind == ChangeKind.ROLLBACK,
-            skips_history=request.summary is not None
-            and any(
-                row.artifact_id == own.artifact_id
-                and row.authors_since not in {"", NULL_COMMIT, *summary.commits}
-                for row in versions.values()
-                for own in first
-            ),
-        )
-    return summaries
+    return {(row.artifact_id, row.commit): row for row in built.distinct("artifact_id", "commit")}
+
+
+def _add_versions(
+    request: ChangeRequest,
+    summary: StoredSummary,
+    items: Sequence[ArtifactVersion],
+    builds: _Builds,
+) -> StoredSummary:
+    """Add the changed items, and the builds of the commits that the summary lists."""
+    running_digests = {row["digest"] for row in request.running or ()}
+    changed = [version for version in items if version.digest not in running_digests]
+    versions = {version.pk: version for version in changed}
+    for version, commit in product(changed, summary.commits):
+        if build := builds.get((version.artifact_id, commit)):
+            versions[build.pk] = build
+    return replace(
+        summary,
+        versions=sorted(versions),
+        author_counts=[_count_evaluated_authors(versions[pk]) for pk in sorted(versions)],
+        is_rollback=request.kind == ChangeKind.ROLLBACK,
+        skips_history=_skips_history(request, summary, changed, versions.values()),
+    )
+
+
+def _skips_history(
+    request: ChangeRequest,
+    summary: StoredSummary,
+    changed: Sequence[ArtifactVersion],
+    versions: Iterable[ArtifactVersion],
+) -> bool:
+    """Return whether an artifact's first deployment listed its authors only from some commit on."""
+    if request.summary is None:
+        return False
+    running_names = {row["artifact"] for row in request.running or ()}
+    first = {row.artifact_id for row in changed if row.artifact.name not in running_names}
+    listed = {"", NULL_COMMIT, *summary.commits}
+    return any(row.artifact_id in first and row.authors_since not in listed for row in versions)
 
 
 def _count_evaluated_authors(version: ArtifactVersion) -> int:

@@ -1,6 +1,6 @@
 """Write change records from what the requests' last evaluations stored."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from functools import cache
 from typing import Any, NamedTuple
@@ -13,7 +13,7 @@ from django.db.models.functions import Coalesce
 
 from catalog.access.delegations import load_delegations
 from catalog.artifacts.commits import get_commit_people
-from catalog.models import ArtifactKind, Deputy, Environment, Tier
+from catalog.models import ArtifactKind, ArtifactVersion, Deputy, Environment, Tier
 from common.db.compiled_query import compiled_values
 from releases.contents.stored_summary import StoredSummary, get_summary
 from releases.models import (
@@ -37,7 +37,7 @@ from releases.records.authors import (
     load_accounts,
     load_versions,
 )
-from releases.records.authorship import Authorship, Decision
+from releases.records.authorship import Accounts, Authorship, Decision
 from releases.records.commit_details import capture_commits
 from releases.records.independence import build_assessment
 from releases.records.legacy import complete_legacy_evaluations
@@ -94,74 +94,103 @@ def _build(
     requests: Sequence[ChangeRequest], commit_details: dict[str, Any] | None = None
 ) -> tuple[list[ChangeRecord], list[CommitLookup]]:
     summaries = _load_summaries(requests)
-    numbers = list(summaries)
-    surroundings = {pk: _Surroundings(*row) for pk, *row in _load_surroundings(numbers)}
+    surroundings = {pk: _Surroundings(*row) for pk, *row in _load_surroundings(list(summaries))}
     decisions = _load_decisions(requests)
-    ids = sorted({pk for summary in summaries.values() for pk in summary.versions})
-    all_versions = {row.pk: row for row in load_versions(ids)} if ids else {}
-    authors = [author for row in all_versions.values() for author in row.authors]
-    authors += [
-        person
-        for row in requests
-        for commit, _ in iter_commits(
-            row, map(all_versions.__getitem__, summaries[row.pk].versions)
-        )
-        for person in get_commit_people(commit)
-    ]
-    accounts = load_accounts(authors)
-    records, lookups = [], list[CommitLookup]()
+    versions = _load_versions(summaries.values())
+    accounts = load_accounts(_iter_names(requests, summaries, versions))
+
+    records = []
+    lookups: list[CommitLookup] = []
     for request in requests:
         summary, other = summaries[request.pk], surroundings[request.pk]
-        versions = [all_versions[pk] for pk in summary.versions]
-        review = request.code_review
-        authorship: Authorship = {
-            "authors": list_authors(summary, request, versions, accounts),
-            "skipped": list_skipped_authors(summary, versions, accounts),
-            "origins": summary.origins,
-            "decisions": decisions[request.pk],
-            "excluded": sorted({request.requested_by_id, *other.excluded}),
-            "cross_reviewed": sorted(other.cross_reviewers)
-            if request.rules and not any(rule["missing"] for rule in request.rules)
-            else [],
-            "required": sum(rule["required"] for rule in request.rules),
-            "needs_two_people": any(rule.get("needs_two_people") for rule in request.rules),
-            "is_reviewed": bool(review and review["status"] == "passed")
-            and not summary.has_values_commits,
-            "is_rollback": summary.is_rollback,
-            "is_import": request.imported is not None,
-            "is_report_only": request.report_only,
-            "author_source": summary.author_source,
-            "mergers": summary.mergers,
-            "has_unvouched_model": summary.has_unvouched_model,
-            "awaits_provider": summary.awaits_provider,
-            "vouchers": summary.vouchers,
-            "vouched_names": list_vouched_names(summary, all_versions, accounts),
-        }
-        record = ChangeRecord(
-            change_request=request,
-            is_reconstructed=commit_details is None,
-            tier=other.tier,
-            was_deployed_earlier=other.was_deployed_earlier
-            if other.has_earlier_environment
-            else None,
-            tests=request.tests,
-            code_review=review and review | {"is_waived": other.is_review_waived},
-            risks=_serialize_risks(request),
-            commits={
-                "ids": summary.commits,
-                "count": summary.commit_count,
-                "tickets": summary.tickets,
-            },
-            commit_details=commit_details,
-            version_ids=summary.versions,
-            author_counts=summary.author_counts,
-            **build_assessment(authorship),
+        authorship = _build_authorship(
+            request, summary, other, decisions[request.pk], versions, accounts
         )
-        if not record.is_reconstructed:
-            record.model_reviews = capture_model_reviews(request.project_id, other.model_versions)
+        record = _build_record(request, summary, other, authorship, commit_details)
         records.append(record)
-        lookups += list_lookups(record, authorship, versions)
+        lookups += list_lookups(record, authorship, [versions[pk] for pk in summary.versions])
     return records, lookups
+
+
+def _load_versions(summaries: Iterable[StoredSummary]) -> dict[int, ArtifactVersion]:
+    ids = sorted({pk for summary in summaries for pk in summary.versions})
+    if not ids:
+        return {}
+    return {version.pk: version for version in load_versions(ids)}
+
+
+def _iter_names(
+    requests: Sequence[ChangeRequest],
+    summaries: Mapping[int, StoredSummary],
+    versions: Mapping[int, ArtifactVersion],
+) -> Iterator[Mapping[str, str]]:
+    """Yield everyone whom the versions and their commits name."""
+    for version in versions.values():
+        yield from version.authors
+    for request in requests:
+        own = [versions[pk] for pk in summaries[request.pk].versions]
+        for commit, _ in iter_commits(request, own):
+            yield from get_commit_people(commit)
+
+
+def _build_authorship(
+    request: ChangeRequest,
+    summary: StoredSummary,
+    other: _Surroundings,
+    decisions: list[Decision],
+    all_versions: Mapping[int, ArtifactVersion],
+    accounts: Accounts,
+) -> Authorship:
+    versions = [all_versions[pk] for pk in summary.versions]
+    are_rules_met = request.rules and not any(rule["missing"] for rule in request.rules)
+    has_passed_review = bool(request.code_review and request.code_review["status"] == "passed")
+    return {
+        "authors": list_authors(summary, request, versions, accounts),
+        "skipped": list_skipped_authors(summary, versions, accounts),
+        "origins": summary.origins,
+        "decisions": decisions,
+        "excluded": sorted({request.requested_by_id, *other.excluded}),
+        "cross_reviewed": sorted(other.cross_reviewers) if are_rules_met else [],
+        "required": sum(rule["required"] for rule in request.rules),
+        "needs_two_people": any(rule.get("needs_two_people") for rule in request.rules),
+        "is_reviewed": has_passed_review and not summary.has_values_commits,
+        "is_rollback": summary.is_rollback,
+        "is_import": request.imported is not None,
+        "is_report_only": request.report_only,
+        "author_source": summary.author_source,
+        "mergers": summary.mergers,
+        "has_unvouched_model": summary.has_unvouched_model,
+        "awaits_provider": summary.awaits_provider,
+        "vouchers": summary.vouchers,
+        "vouched_names": list_vouched_names(summary, all_versions, accounts),
+    }
+
+
+def _build_record(
+    request: ChangeRequest,
+    summary: StoredSummary,
+    other: _Surroundings,
+    authorship: Authorship,
+    commit_details: dict[str, Any] | None,
+) -> ChangeRecord:
+    review = request.code_review
+    record = ChangeRecord(
+        change_request=request,
+        is_reconstructed=commit_details is None,
+        tier=other.tier,
+        was_deployed_earlier=other.was_deployed_earlier if other.has_earlier_environment else None,
+        tests=request.tests,
+        code_review=review and review | {"is_waived": other.is_review_waived},
+        risks=_serialize_risks(request),
+        commits={"ids": summary.commits, "count": summary.commit_count, "tickets": summary.tickets},
+        commit_details=commit_details,
+        version_ids=summary.versions,
+        author_counts=summary.author_counts,
+        **build_assessment(authorship),
+    )
+    if not record.is_reconstructed:
+        record.model_reviews = capture_model_reviews(request.project_id, other.model_versions)
+    return record
 
 
 def _load_summaries(requests: Sequence[ChangeRequest]) -> dict[int, StoredSummary]:

@@ -129,40 +129,58 @@ def _build_runs(
     versions: Sequence[ArtifactVersion],
 ) -> dict[str, PriorRun]:
     request = context.change_request
-    rows = [row for row in deployments if set(row.names) & set(requirement.verified_in)]
-    rolled_back = {name for row in rows if row.rolled_back_at for name in row.names}
-    rows = [row for row in rows if row.rolled_back_at is None]
-    ignored = [row for row in rows if not row.counts_for(request)]
-    rows = [row for row in rows if row not in ignored]
-    rows, needed, missing, excused = select_complete_deployments(
-        rows, versions, lambda: find_skipped_artifacts(request, versions)
+    counted, rolled_back, report_only = _classify(deployments, requirement, request)
+    complete = select_complete_deployments(
+        counted, versions, lambda: find_skipped_artifacts(request, versions)
     )
-    versions = needed or versions
-    environments = list({row.environment_id for row in rows})
-    spans = spans_in(environments, versions) if requirement.soak_hours else []
-    is_ambiguous = bool(spans and find_relocated_labels(request.environment_id, versions))
+    soaked = complete.needed or versions
+    spans: Sequence[DeployedTimeSpan] = []
+    if requirement.soak_hours:
+        spans = spans_in(list({row.environment_id for row in complete.rows}), soaked)
+    is_ambiguous = bool(spans and find_relocated_labels(request.environment_id, soaked))
+
     runs = {}
     for name in requirement.verified_in:
-        last = next((row for row in reversed(rows) if name in row.names), None)
-        own = [row for row in rows if last and row.environment_id == last.environment_id]
-        own_spans = [row for row in spans if last and row.environment_id == last.environment_id]
-        times = _find_common_spans(own_spans, versions, context.at)
-        was_report_only = any(name in row.names for row in ignored)
-        # The spans are those of the digests, at any location and in any mode.
-        if own and (is_ambiguous or was_report_only):
-            times = _overlaps(times, [(own[0].at, context.at)])
-        is_verified = bool(needed) and any(row.was_verified for row in own)
-        since = last.at if last else None
-        runs[name] = PriorRun(
-            since,
-            times,
-            is_verified,
-            was_report_only,
-            missing.get(name, ()),
-            excused,
+        run = PriorRun(
+            times=[],
+            was_report_only=name in report_only,
+            not_applied=complete.missing.get(name, ()),
+            excused=complete.excused,
             was_rolled_back=name in rolled_back,
         )
+        last = next((row for row in reversed(complete.rows) if name in row.names), None)
+        if last is None:
+            runs[name] = run
+            continue
+        own = [row for row in complete.rows if row.environment_id == last.environment_id]
+        times = _find_common_spans(spans, last.environment_id, soaked, context.at)
+        # The spans are those of the digests, at any location and in any mode.
+        if is_ambiguous or run.was_report_only:
+            times = _overlaps(times, [(own[0].at, context.at)])
+        is_verified = bool(complete.needed) and any(row.was_verified for row in own)
+        runs[name] = run._replace(since=last.at, times=times, is_verified=is_verified)
     return runs
+
+
+def _classify(
+    deployments: Sequence[PriorDeployment],
+    requirement: PromotionRequirement,
+    request: ChangeRequest,
+) -> tuple[list[PriorDeployment], set[str], set[str]]:
+    """Return the deployments that count, and where one was rolled back or only reported."""
+    counted = []
+    rolled_back: set[str] = set()
+    report_only: set[str] = set()
+    for row in deployments:
+        if set(row.names).isdisjoint(requirement.verified_in):
+            continue
+        if row.rolled_back_at:
+            rolled_back.update(row.names)
+        elif row.counts_for(request):
+            counted.append(row)
+        else:
+            report_only.update(row.names)
+    return counted, rolled_back, report_only
 
 
 @compiled_values
@@ -183,12 +201,16 @@ def _load_deployments(project_id: int, content_digest: str) -> QuerySet[Any, Any
 
 
 def _find_common_spans(
-    spans: Iterable[DeployedTimeSpan], versions: Iterable[ArtifactVersion], at: datetime
+    spans: Iterable[DeployedTimeSpan],
+    environment_id: int,
+    versions: Iterable[ArtifactVersion],
+    at: datetime,
 ) -> list[TimeSpan]:
     """Return the spans during which all artifacts of the release were live, oldest first."""
     times: dict[int, list[TimeSpan]] = {version.artifact_id: [] for version in versions}
     for span in spans:
-        times[span.artifact_id].append((span.began, span.ended or at))
+        if span.environment_id == environment_id:
+            times[span.artifact_id].append((span.began, span.ended or at))
     return reduce(_overlaps, times.values())
 
 

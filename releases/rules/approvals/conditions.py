@@ -51,28 +51,43 @@ def apply_conditions(
 def _find_causes(
     context: ChangeContext, gates: Sequence[GateFinding], condition: RuleCondition
 ) -> Iterator[str]:
-    differences = context.differences
-    subjects = [
-        part.label for part in differences.parts if condition.matches_item(part.kind, part.names)
-    ]
-    by_part = differences.paths if condition.paths else {}
-    if files := summarize_paths(
-        condition, {path for paths in by_part.values() for path in paths or ()}
-    ):
+    """Yield each way in which the change matches the condition, as a clause after "because"."""
+    yield from _find_changed_content(context, condition)
+    if not context.differences.parts and CONFIGURATION_KIND in condition.kinds:
+        yield "it is a redeployment"
+    for gate in context.gates.definitions:
+        if gate.name in condition.gates and not _passed_cleanly(context, gate, gates):
+            yield f"the gate “{gate.title or gate.name}” did not pass cleanly"
+
+
+def _find_changed_content(context: ChangeContext, condition: RuleCondition) -> Iterator[str]:
+    parts = context.differences.parts
+    subjects = [part.label for part in parts if condition.matches_item(part.kind, part.names)]
+    paths_by_part = context.differences.paths if condition.paths else {}
+    changed_paths, unknown_parts = set[str](), []
+    for label, paths in paths_by_part.items():
+        if paths is None:
+            unknown_parts.append(label)
+        else:
+            changed_paths.update(paths)
+    files = summarize_paths(condition, changed_paths)
+    if files:
         subjects.append(files)
+
     if subjects:
         yield f"it changes {join_first(list(dict.fromkeys(subjects)))}"
-    elif unknown := [label for label, paths in by_part.items() if paths is None]:
-        yield f"the changed files of {join_first(unknown)} are unknown"
-    if not differences.parts and CONFIGURATION_KIND in condition.kinds:
-        yield "it is a redeployment"
-    for gate in (row for row in context.gates.definitions if row.name in condition.gates):
-        results = (row for row in gates if row.gate == gate.name)
-        if any(
-            row.outcome.outcome != GateVerdict.PASS and _is_changed(context, gate, row)
-            for row in results
-        ):
-            yield f"the gate “{gate.title or gate.name}” did not pass cleanly"
+    elif unknown_parts:
+        yield f"the changed files of {join_first(unknown_parts)} are unknown"
+
+
+def _passed_cleanly(context: ChangeContext, gate: Gate, findings: Sequence[GateFinding]) -> bool:
+    """Results for items that do not change are ignored."""
+    for finding in findings:
+        if finding.gate != gate.name or finding.outcome.outcome == GateVerdict.PASS:
+            continue
+        if _is_changed(context, gate, finding):
+            return False
+    return True
 
 
 def _is_changed(context: ChangeContext, gate: Gate, finding: GateFinding) -> bool:

@@ -7,7 +7,8 @@ of a baseline policy need a waiver.
 """
 
 from collections.abc import Collection, Sequence
-from typing import Final
+from collections.abc import Set as AbstractSet
+from typing import Final, NamedTuple
 
 from releases.context.change import ChangeContext
 from releases.gates import GateOutcome
@@ -20,50 +21,78 @@ from releases.states import GateVerdict
 EXEMPT_PREFIX: Final = "Not checked, because it already ran before the first import."
 
 
+class _ExemptDigests(NamedTuple):
+    """The content that ran before the first import.
+
+    Attributes:
+        earlier: what an earlier import brought in, and this request keeps or restores.
+        own: what this request imports.
+        accepted: those that need no report. Only an approver can accept ``own``.
+    """
+
+    earlier: AbstractSet[str]
+    own: AbstractSet[str]
+    accepted: AbstractSet[str]
+
+
 def exempt_imported_content(
     context: ChangeContext, policy: Policy, findings: Sequence[GateFinding], *, is_rollback: bool
 ) -> list[GateFinding]:
     """Turn the exempt findings into warnings."""
-    change_request, steps = context.change_request, context.steps
-    promotion_gates = policy.promotion_gate_names
-    is_in_place = bool(change_request.imported) or is_rollback
-    candidates = [
-        finding
-        for finding in findings
-        if not finding.is_passing
-        and not is_baseline_name(finding.gate)
-        and (
-            finding.has_no_report
-            or finding.gate == KNOWN_AUTHORS_GATE
-            or (is_in_place and finding.gate in promotion_gates)
-        )
-    ]
+    is_in_place = bool(context.change_request.imported) or is_rollback
+    candidates = [row for row in findings if _may_be_exempt(row, policy, is_in_place=is_in_place)]
     if not candidates:
         return list(findings)
-    kept = {step.to.digest for step in steps if is_rollback or not step.changes_content}
-    exempt = kept and kept & context.past.imported_digests
-    own = set((change_request.imported or {}).get("exempt", ()))
-    accepted = exempt | own if policy.has_approval_rules else exempt  # someone must accept them
 
-    diff_gates = {gate.name for gate in policy.gates if reads_manifest_diff(gate)}
-
-    def is_exempt(finding: GateFinding) -> bool:
-        if finding.gate in diff_gates:  # the same images can come with any later configuration
-            return policy.has_approval_rules and all(step.to.digest in own for step in steps)
-        if finding.item is not None:
-            return finding.item.artifact_version.digest in accepted
-        if finding.gate != KNOWN_AUTHORS_GATE:
-            return all(step.to.digest in accepted for step in steps)
-        others = [step for step in steps if step.to.authors or step.to.digest not in exempt | own]
-        if len(others) == len(steps):
-            return False
-        return not context.people.get_authors_of(others).unknown
-
+    kept = {step.to.digest for step in context.steps if is_rollback or not step.changes_content}
+    digests = _find_exempt_digests(context, policy, kept)
     unchanged = set() if is_in_place else kept
-    return [
-        _to_warning(finding, unchanged) if finding in candidates and is_exempt(finding) else finding
-        for finding in findings
-    ]
+    results = []
+    for finding in findings:
+        if finding in candidates and _is_exempt(context, policy, finding, digests):
+            results.append(_to_warning(finding, unchanged))
+        else:
+            results.append(finding)
+    return results
+
+
+def _may_be_exempt(finding: GateFinding, policy: Policy, *, is_in_place: bool) -> bool:
+    if finding.is_passing or is_baseline_name(finding.gate):
+        return False
+    if finding.has_no_report or finding.gate == KNOWN_AUTHORS_GATE:
+        return True
+    return is_in_place and finding.gate in policy.promotion_gate_names
+
+
+def _find_exempt_digests(context: ChangeContext, policy: Policy, kept: set[str]) -> _ExemptDigests:
+    earlier = kept & context.past.imported_digests if kept else set()
+    imported = context.change_request.imported or {}
+    own = set(imported.get("exempt", ()))
+    if policy.has_approval_rules:
+        return _ExemptDigests(earlier, own, accepted=earlier | own)
+    return _ExemptDigests(earlier, own, accepted=earlier)
+
+
+def _is_exempt(
+    context: ChangeContext, policy: Policy, finding: GateFinding, digests: _ExemptDigests
+) -> bool:
+    released = {step.to.digest for step in context.steps}
+    if any(gate.name == finding.gate and reads_manifest_diff(gate) for gate in policy.gates):
+        # The same images can come with any later configuration.
+        return policy.has_approval_rules and released <= digests.own
+    if finding.item is not None:
+        return finding.item.artifact_version.digest in digests.accepted
+    if finding.gate == KNOWN_AUTHORS_GATE:
+        return _knows_other_authors(context, digests.earlier | digests.own)
+    return released <= digests.accepted
+
+
+def _knows_other_authors(context: ChangeContext, exempt: AbstractSet[str]) -> bool:
+    """Return whether only exempt versions that list no author have an unknown one."""
+    others = [step for step in context.steps if step.to.authors or step.to.digest not in exempt]
+    if len(others) == len(context.steps):
+        return False
+    return not context.people.get_authors_of(others).unknown
 
 
 def _to_warning(finding: GateFinding, unchanged: Collection[str]) -> GateFinding:

@@ -3,38 +3,28 @@
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from datetime import datetime
-from functools import partial
 
-from catalog.models import ArtifactKind
 from releases.approvals.duties.manual_evidence import (
-    IGNORED_VEX_MESSAGE,
     block_manual_evidence,
-    exclude_self_uploaded_vex,
 )
 from releases.context.gate_inputs import (
-    SCANNER_KINDS,
     TIME_BEFORE_ANY_EXPIRY,
     GateInputs,
     reads_card,
     reads_validation,
 )
-from releases.evidence.current_reports import NO_REPORTS, CurrentReports, is_about_earlier_build
+from releases.evidence.current_reports import CurrentReports, is_about_earlier_build
 from releases.evidence.related_reports import find_overriding_reports
 from releases.gates import Gate as PolicyGate
-from releases.gates import GateItem, GateOutcome, GateReport, evaluate_on_reports
+from releases.gates import GateItem, GateOutcome
 from releases.gates.evaluate import combine_outcomes
-from releases.gates.multi_report import select_reports
-from releases.gates.vex import describe_suppressed, get_vex_statements, suppress_findings
 from releases.gates.violations import find_unwaived_violations
 from releases.models import Release, ReleaseItem
-from releases.reasons.params import GateParams
 from releases.reasons.reason import Actor
 from releases.rules.gates.gate_finding import GateFinding
 from releases.rules.gates.manifest_gates import evaluate_on_diff, reads_manifest_diff
-from releases.rules.gates.model_metrics import add_registry_metrics
 from releases.rules.gates.prompt_evaluations import ReleaseEvaluations, exclude_unused_evaluations
-from releases.rules.gates.running_vulnerabilities import ignore_vulnerabilities
+from releases.rules.gates.report_gate import evaluate_report_gate
 from releases.states import GateVerdict
 
 
@@ -211,79 +201,13 @@ def _evaluate_on_item(
             sources=result.sources,
             replaced_failures=result.replaced_failures,
         )
-    version = item.artifact_version_id
-    card = gate_inputs.cards.get(version) if gate_inputs.cards and reads_card(gate) else None
-    if gate_inputs.diff is not None and reads_manifest_diff(gate):
-        outcome = evaluate_on_diff(
-            gate,
-            item_data,
-            gate_inputs.diff,
-            gate_inputs.context,
-            gate_inputs.at,
-            card.gate_input if card else None,
-        )
-        return GateFinding(gate.name, item, outcome, None, inputs=(card.digest,) if card else ())
-    reports = gate_inputs.reports[version, gate.evidence] if gate.evidence else NO_REPORTS
-    gate_reports, vex_note, vex_reports = reports.gate_inputs, "", NO_REPORTS
-    ends, inputs, params = [reports.get_expiry(gate)], [], GateParams()
-    if card:
-        ends.append(card.next_review_at)
-        inputs.append(card.digest)
-    if gate.excused_by:
-        vex_reports = gate_inputs.reports[version, gate.excused_by]
-        involvement = gate_inputs.involvement.with_uploaders(
-            gate_inputs.get_uploaders(reports.rows)
-        )
-        vex = exclude_self_uploaded_vex(vex_reports, gate_inputs.uploaders, involvement)
-        gate_reports, vex_note = _apply_vex(gate_reports, vex, item_data, gate_inputs.at)
-        if vex != vex_reports.gate_inputs:
-            vex_note = f"{vex_note} {IGNORED_VEX_MESSAGE}".strip()
-            params["has_ignored_vex"] = True
-        ends += [row.valid_until for row in vex_reports.rows]
-        inputs += vex_reports.digests
-    ignored = gate_inputs.ignored_vulnerabilities.get(item.artifact_version.artifact_id)
-    if ignored and gate.evidence in SCANNER_KINDS:
-        gate_reports = [ignore_vulnerabilities(report, ignored) for report in gate_reports]
-    evaluate = partial(
-        evaluate_on_reports,
-        gate,
-        item_data,
-        context=gate_inputs.context,
-        now=TIME_BEFORE_ANY_EXPIRY if gate_inputs.ignores_expiry else gate_inputs.at,
-        card=card.gate_input if card else None,
-        missing=reports.missing,
+    card = None
+    if gate_inputs.cards and reads_card(gate):
+        card = gate_inputs.cards.get(item.artifact_version_id)
+    if gate_inputs.diff is None or not reads_manifest_diff(gate):
+        return evaluate_report_gate(gate, item, item_data, gate_inputs, card)
+    card_input = card.gate_input if card else None
+    outcome = evaluate_on_diff(
+        gate, item_data, gate_inputs.diff, gate_inputs.context, gate_inputs.at, card_input
     )
-    outcome = evaluate(gate_reports).with_note(after=vex_note)
-    needs_card = reads_card(gate) and item_data.kind == ArtifactKind.MODEL
-    finding = GateFinding(
-        gate.name,
-        item,
-        outcome,
-        reports.newest,
-        min(filter(None, ends), default=None),
-        reports,
-        vex_reports=vex_reports if vex_note else NO_REPORTS,
-        inputs=tuple(inputs),
-        sources=reports.rows,
-        params=params,
-        actor=card.actor if card else Actor.CARD_AUTHOR if needs_card else "",
-    )
-    if gate_inputs.comparisons is None or not gate.reads_model_metrics:
-        return finding
-    own_reports = select_reports(gate, gate_reports)
-    return add_registry_metrics(
-        finding, gate, item_data, own_reports, gate_inputs.comparisons, evaluate
-    )
-
-
-def _apply_vex(
-    reports: Sequence[GateReport], vex: Sequence[GateReport], item: GateItem, at: datetime
-) -> tuple[Sequence[GateReport], str]:
-    """Return the reports without the findings suppressed by VEX, and a message that lists those."""
-    statements = get_vex_statements(vex, at)
-    if not statements:
-        return reports, ""
-    read = [suppress_findings(report, statements, item) for report in reports]
-    return [report for report, _ in read], describe_suppressed(
-        [result for _, suppressed in read for result in suppressed]
-    )
+    return GateFinding(gate.name, item, outcome, None, inputs=(card.digest,) if card else ())
