@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from deployments.advisories.ecosystems import strip_build
@@ -63,42 +63,62 @@ def group_candidates(
     Args:
         ubuntu_cves: those for which Ubuntu has a record, which overrides its notices.
     """
+    cves_by_advisory = {candidate.name.upper(): candidate.cves for candidate in candidates}
+    groups = []
+    for name, members in _group_by_name(candidates).items():
+        members.sort(key=lambda row: (len(cves_by_advisory[row.name.upper()]) > 1, row.name))
+        identifiers = _list_identifiers(name, members, cves_by_advisory)
+        deciding = _select_deciding(members, has_ubuntu_record=name in ubuntu_cves)
+        groups.append(Group(name, identifiers, deciding, _list_ratings(members)))
+    return groups
+
+
+def _group_by_name(candidates: Sequence[Candidate]) -> dict[str, list[Candidate]]:
     members: dict[str, list[Candidate]] = defaultdict(list)
-    names_by_id: dict[str, set[str]] = defaultdict(set)
-    own_cves = {candidate.name.upper(): candidate.cves for candidate in candidates}
-    aliases = {
-        candidate.name: [alias for alias in candidate.identifiers if not alias.startswith("CVE-")]
-        for candidate in candidates
-    }
+    names_by_alias: dict[str, set[str]] = defaultdict(set)
+    # Advisories with a CVE come first, so that those with only an alias can join them.
     for candidate in sorted(candidates, key=lambda c: (not c.cves, -len(c.identifiers), c.name)):
-        names = (
-            candidate.cves
-            or {name for alias in candidate.identifiers for name in names_by_id[alias]}
-            or {
-                min(
-                    candidate.identifiers,
-                    key=lambda alias: (alias[:4] != "MAL-", alias[:5] != "GHSA-", alias),
-                )
-            }
-        )
+        names = _choose_names(candidate, names_by_alias)
         for name in names:
             members[name].append(candidate)
         for alias in set(candidate.identifiers) - candidate.cves:
-            names_by_id[alias] |= names
-    groups = []
-    for name, group in members.items():
-        own_aliases = {
-            alias
-            for candidate in group
-            for alias in aliases[candidate.name]
-            if name in (own_cves.get(alias) or {name})
-        }
-        group.sort(key=lambda c: (len(own_cves[c.name.upper()]) > 1, c.name))
-        deciding = [c for c in group if not (c.is_ubuntu_notice and name in ubuntu_cves)]
-        current = [candidate for candidate in deciding if not candidate.is_missing]
-        ratings = [entry["rating"] for c in group for entry in c.entries if "rating" in entry]
-        groups.append(Group(name, sorted({name, *own_aliases}), current or deciding, ratings))
-    return groups
+            names_by_alias[alias] |= names
+    return members
+
+
+def _choose_names(candidate: Candidate, names_by_alias: Mapping[str, set[str]]) -> set[str]:
+    """Return the vulnerabilities that an advisory is about."""
+    if candidate.cves:
+        return candidate.cves
+    names = {name for alias in candidate.identifiers for name in names_by_alias.get(alias, ())}
+    return names or {min(candidate.identifiers, key=_rank_alias)}
+
+
+def _rank_alias(alias: str) -> tuple[bool, bool, str]:
+    return not alias.startswith("MAL-"), not alias.startswith("GHSA-"), alias
+
+
+def _list_identifiers(
+    name: str, members: Sequence[Candidate], cves_by_advisory: Mapping[str, set[str]]
+) -> list[str]:
+    """Return the name and its aliases, without the advisories that are about other CVEs."""
+    identifiers = {name}
+    for candidate in members:
+        for alias in candidate.identifiers:
+            cves = cves_by_advisory.get(alias)
+            if not alias.startswith("CVE-") and (not cves or name in cves):
+                identifiers.add(alias)
+    return sorted(identifiers)
+
+
+def _select_deciding(members: list[Candidate], *, has_ubuntu_record: bool) -> list[Candidate]:
+    if has_ubuntu_record:
+        members = [candidate for candidate in members if not candidate.is_ubuntu_notice]
+    return [candidate for candidate in members if not candidate.is_missing] or members
+
+
+def _list_ratings(members: Sequence[Candidate]) -> list[tuple[int, str]]:
+    return [entry["rating"] for row in members for entry in row.entries if "rating" in entry]
 
 
 def iter_matches(package: PackageVersion, groups: Iterable[Group]) -> Iterator[dict[str, Any]]:

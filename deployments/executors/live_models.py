@@ -1,13 +1,13 @@
 """Compare the models and prompts that live workloads name with a release."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 
 from catalog.models import ArtifactVersion
 from deployments.clients.cluster import ClusterRejected, Workload, WorkloadKind, WorkloadMissing
 from deployments.clients.cluster_objects import get_referenced_deployment, parse_workload_state
 from deployments.clients.object_client import ObjectClient
-from deployments.delivery.mentions import find_mentions, get_bound_locations
+from deployments.delivery.mentions import Mention, find_mentions, get_bound_locations
 from deployments.delivery.plan import Delivery
 from deployments.delivery.references import select_models
 from deployments.delivery.settings import CONTAINER_KINDS, Location, read_settings
@@ -74,34 +74,56 @@ def compare_live_models(
         return
     workloads = list_live_workloads(cluster, target)
     settings = read_live_settings(cluster, target, workloads)
-    # Manifests can have workloads outside the watched namespace or selector.
-    watched = {(live.workload.kind.value, live.workload.name) for live in workloads}
-    bound = get_bound_locations(
-        target,
-        {
-            name: [row for row in own if row[:2] in watched]
-            for name, own in delivery.locations.items()
-        },
-    )
+    bound = get_bound_locations(target, _select_watched_locations(delivery, workloads))
     mentions = find_mentions(settings, [row.artifact for row in models.values()], models, bound)
     for name, version in models.items():
         matching = {row.location for row in mentions[name] if row.version == version.version}
         locations = bound.get(name) or sorted(row for row in matching if row.container)
-        differences = [
-            f"{row} does not name {version}." for row in locations if row not in matching
-        ]
-        may_use_alias = name in delivery.uncompared or not all(
-            row.version for row in mentions[name]
-        )
-        if not (locations or matching or may_use_alias):
-            differences = [f"{row}, not {version}." for row in mentions[name]]
-        for kind, workload in sorted({row[:2] for row in locations if row in matching}):
-            differences += _check_rollout(
-                cluster, Workload(target.namespace, workload, WorkloadKind(kind))
-            )
+        if not locations:
+            if not matching and name not in delivery.uncompared:
+                result.differences += _describe_other_versions(mentions[name], version)
+            continue
+        differences = _compare_locations(cluster, target, version, locations, matching)
         result.differences += differences
-        if locations and not differences:
+        if not differences:
             result.models.add(name)
+
+
+def _select_watched_locations(
+    delivery: Delivery, workloads: Iterable[LiveWorkload]
+) -> dict[str, list[Location]]:
+    """Manifests can have workloads outside the watched namespace or selector."""
+    watched = {(live.workload.kind.value, live.workload.name) for live in workloads}
+    return {
+        name: [location for location in locations if location[:2] in watched]
+        for name, locations in delivery.locations.items()
+    }
+
+
+def _describe_other_versions(mentions: Sequence[Mention], version: ArtifactVersion) -> list[str]:
+    if not all(mention.version for mention in mentions):
+        return []  # a workload may load it by an alias
+    return [f"{mention}, not {version}." for mention in mentions]
+
+
+def _compare_locations(
+    cluster: ClusterClient,
+    target: Target,
+    version: ArtifactVersion,
+    locations: Iterable[Location],
+    matching: Collection[Location],
+) -> list[str]:
+    """Return the locations that do not name the version, and the rollouts that are not complete."""
+    differences = []
+    workloads = set()
+    for location in locations:
+        if location in matching:
+            workloads.add(location[:2])
+        else:
+            differences.append(f"{location} does not name {version}.")
+    for kind, name in sorted(workloads):
+        differences += _check_rollout(cluster, Workload(target.namespace, name, WorkloadKind(kind)))
+    return differences
 
 
 def _check_rollout(cluster: ClusterClient, workload: Workload) -> list[str]:

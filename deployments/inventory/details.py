@@ -139,25 +139,31 @@ def describe_matches(result: SearchResult, running: Sequence[StoredArtifact]) ->
     assessor = _load_assessor(result, running)
     matches = _load_history(running)
     for match in matches:
-        item = match.item
-        reports = [report for report in item.reports if report.id in result.by_report]
-        match.is_from_release_report = all(report.is_about_release for report in reports)
-        match.scans = [report for report in item.reports if report.counts_as == SCAN]
-        packages_by_key = _merge_packages(
-            package for report in reports for package in result.by_report[report.id]
-        )
-        match.packages = sorted(
-            {id(package): package for package in packages_by_key.values()}.values(),
-            key=lambda package: (package.name, package.version),
-        )
-        for row in assessor.assess(item):
-            if package := packages_by_key.get((row.finding.package_id, row.finding.version)):
+        packages = _add_packages(match, result)
+        for row in assessor.assess(match.item):
+            package = packages.get((row.finding.package_id, row.finding.version))
+            if package:
                 _add_finding(package, row)
-                match.vex += [entry for entry in row.statements if entry not in match.vex]
-                match.waivers += [waiver for waiver in row.waivers if waiver not in match.waivers]
-                if row.acceptance and row.acceptance not in match.acceptances:
-                    match.acceptances.append(row.acceptance)
+                _add_exceptions(match, row)
     return matches
+
+
+def _add_packages(match: Match, result: SearchResult) -> Mapping[tuple[int, str], FoundPackage]:
+    """Add the scans and the matching packages. Return the packages by ID and version."""
+    reports = [report for report in match.item.reports if report.id in result.by_report]
+    match.is_from_release_report = all(report.is_about_release for report in reports)
+    match.scans = [report for report in match.item.reports if report.counts_as == SCAN]
+    by_key = _merge_packages(row for report in reports for row in result.by_report[report.id])
+    by_name = {(package.name, package.version): package for package in by_key.values()}
+    match.packages = [by_name[name] for name in sorted(by_name)]
+    return by_key
+
+
+def _add_exceptions(match: Match, row: Assessment) -> None:
+    match.vex += [entry for entry in row.statements if entry not in match.vex]
+    match.waivers += [waiver for waiver in row.waivers if waiver not in match.waivers]
+    if row.acceptance and row.acceptance not in match.acceptances:
+        match.acceptances.append(row.acceptance)
 
 
 def _load_assessor(result: SearchResult, running: Sequence[StoredArtifact]) -> Assessor:

@@ -1,6 +1,6 @@
 """An environment's approved artifacts and observed workloads, as rows of one table."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from catalog.models import ArtifactKind
@@ -38,36 +38,68 @@ def build_artifact_rows(
         drifted: the artifacts with a drift finding.
     """
     observed = compare_with_approved(live_state, state) if live_state else []
-    is_known = live_state is not None and (live_state.is_known or live_state.is_partial)
-    unverified = [match.image for match in observed if match.image.is_unverified]
     for version in state.applied:
-        is_drifted = version.artifact in drifted
-        matches = [match for match in observed if match.running == version]
-        for match in matches:
-            status = match.look if is_known else "not_seen"
-            if is_drifted and match.image.workload_kind != ReportedKind.ARTIFACT:
-                status = "drifted"
-            yield ArtifactRow(version, match.image, status)
-        if own := [image for image in unverified if image.container == version.artifact]:
-            yield from (ArtifactRow(version, image, "not_compared") for image in own)
-        elif not matches:
-            # A check at deployment says nothing about a workload that is not observed now.
-            has_workload = version.kind == ArtifactKind.IMAGE or (
-                version.kind in SCHEMES and version.verified
-            )
-            is_expected = live_state and (has_workload or live_state.is_reported)
-            status = "not_seen" if is_expected else version.verification.value
-            yield ArtifactRow(version, None, "drifted" if is_drifted else status)
+        rows = list(_build_workload_rows(version, observed, live_state, drifted))
+        yield from rows
+        if not rows:
+            yield ArtifactRow(version, None, _get_unobserved_status(version, live_state, drifted))
     for match in observed:
         is_listed = match.image.is_unverified and match.image.container in state.by_artifact
         if match.running is None and not is_listed:
-            status = _get_unmatched_status(match, drifted) if is_known else "not_seen"
-            yield ArtifactRow(None, match.image, status)
+            yield ArtifactRow(None, match.image, _get_unmatched_status(match, live_state, drifted))
 
 
-def _get_unmatched_status(match: ImageComparison, drifted: Collection[str]) -> str:
+def _build_workload_rows(
+    version: DeployedArtifact,
+    observed: Sequence[ImageComparison],
+    live_state: LiveState | None,
+    drifted: Collection[str],
+) -> Iterator[ArtifactRow]:
+    for match in observed:
+        if match.running == version:
+            status = _get_matched_status(match, live_state, is_drifted=version.artifact in drifted)
+            yield ArtifactRow(version, match.image, status)
+    for match in observed:
+        if match.image.is_unverified and match.image.container == version.artifact:
+            yield ArtifactRow(version, match.image, "not_compared")
+
+
+def _is_known(live_state: LiveState | None) -> bool:
+    return live_state is not None and (live_state.is_known or live_state.is_partial)
+
+
+def _get_matched_status(
+    match: ImageComparison, live_state: LiveState | None, *, is_drifted: bool
+) -> str:
+    if is_drifted and match.image.workload_kind != ReportedKind.ARTIFACT:
+        return "drifted"
+    if not _is_known(live_state):
+        return "not_seen"
+    return match.look
+
+
+def _get_unobserved_status(
+    version: DeployedArtifact, live_state: LiveState | None, drifted: Collection[str]
+) -> str:
+    """A check at deployment says nothing about a workload that is not observed now."""
+    if version.artifact in drifted:
+        return "drifted"
+    if not live_state:
+        return version.verification.value
+    if live_state.is_reported or version.kind == ArtifactKind.IMAGE:
+        return "not_seen"
+    if version.kind in SCHEMES and version.verified:
+        return "not_seen"
+    return version.verification.value
+
+
+def _get_unmatched_status(
+    match: ImageComparison, live_state: LiveState | None, drifted: Collection[str]
+) -> str:
     """A reported version has a finding, unless a deployment or a later retirement explains it."""
     kind, name = match.image.workload_kind, match.image.container
+    if not _is_known(live_state):
+        return "not_seen"
     if match.image.is_unverified:
         return "not_compared"
     if kind == ReportedKind.SIDECAR:

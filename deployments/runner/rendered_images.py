@@ -31,62 +31,83 @@ def check_images(
     Each image must be in the release, deployed already and not replaced by the release, or allowed by
     the target. Each new image of the release must be used. A tag that stays as it is gets no warning.
     """
-    manifests = rendering.after
-    images = sorted({image for manifest in manifests for image in find_images(manifest)})
-    all_images = ArtifactVersion.objects.filter(artifact__kind=ArtifactKind.IMAGE)
-    all_images = all_images.select_related("artifact")
-    released = list(all_images.filter(releases=change_request.release_id))
     runs = get_deployed_state(target.environment_id).runs
-    kept = all_images.filter(pk__in=[run.version_id for run in runs]).exclude(
-        artifact__in=[version.artifact_id for version in released]
-    )
+    running_digests = {run.digest for run in runs}
+    released, kept = _load_image_versions(change_request, [run.version_id for run in runs])
     approved = [*released, *kept]
-    known = [image for image in images if any(refers_to(image, version) for version in approved)]
-    third_party = list_third_party_images(target, manifests)
-    unknown = [image for image in images if image not in known and image not in third_party]
-    unused = [
-        str(version)
-        for version in released
-        if version.digest not in {run.digest for run in runs}
-        and not any(refers_to(image, version) for image in known)
-    ]
-    running = [version for version in approved if version.digest in {run.digest for run in runs}]
-    installed = {image for manifest in rendering.before for image in find_images(manifest)}
-    unchanged = {image for image in installed if any(refers_to(image, row) for row in running)}
-    by_tag = [image for image in known if not get_pinned_digest(image) and image not in unchanged]
-    warning = (
-        f"The digest is not enforced for {list_some(by_tag)}, because the manifests use the tag. "
-        "Running containers are compared with the release after the deployment."
-    )
-    problems = list(_describe_problems(unknown, unused))
-    if unknown and not approved:
-        problems.append("A release without images needs them to be deployed or imported first.")
-    if pinned := [image for image in unknown if _is_allowed(image.partition("@")[0], target)]:
-        problems.append(
-            "A third-party pattern with a tag does not match a reference with a digest, because the "
-            f"runtime ignores that tag. Use {get_full_repository(printable(pinned[0]))} or "
-            f"{get_full_repository(printable(pinned[0]))}@* instead."
-        )
-    return problems, [warning] if by_tag else []
+    images = _list_images(rendering.after)
+    known = _select_references(images, approved)
+
+    new = [version for version in released if version.digest not in running_digests]
+    problems = list(_describe_unused(new, known))
+    allowed = {*known, *list_third_party_images(target, rendering.after)}
+    unknown = [image for image in images if image not in allowed]
+    problems += _describe_unknown(unknown, target, has_images=bool(approved))
+
+    running = [version for version in approved if version.digest in running_digests]
+    unchanged = _select_references(_list_images(rendering.before), running)
+    return problems, list(_describe_tags(known, unchanged))
 
 
 def list_third_party_images(target: Target, manifests: Sequence[Manifest]) -> list[str]:
     """Return the references that the target or its import allows without a release."""
-    images = {image for manifest in manifests for image in find_images(manifest)}
     imported = find_imported_references(target.environment_id)
-    return sorted(image for image in images if image in imported or _is_allowed(image, target))
+    images = _list_images(manifests)
+    return [image for image in images if image in imported or _is_allowed(image, target)]
 
 
-def _describe_problems(unknown: Sequence[str], unused: Sequence[str]) -> Iterator[str]:
+def _load_image_versions(
+    change_request: ChangeRequest, deployed_ids: Sequence[int]
+) -> tuple[list[ArtifactVersion], list[ArtifactVersion]]:
+    """Return the release's images, and the deployed ones that it does not replace."""
+    images = ArtifactVersion.objects.filter(artifact__kind=ArtifactKind.IMAGE)
+    images = images.select_related("artifact")
+    released = list(images.filter(releases=change_request.release_id))
+    replaced = [version.artifact_id for version in released]
+    return released, list(images.filter(pk__in=deployed_ids).exclude(artifact__in=replaced))
+
+
+def _list_images(manifests: Sequence[Manifest]) -> list[str]:
+    return sorted({image for manifest in manifests for image in find_images(manifest)})
+
+
+def _select_references(images: Sequence[str], versions: Sequence[ArtifactVersion]) -> list[str]:
+    return [image for image in images if any(refers_to(image, version) for version in versions)]
+
+
+def _describe_unused(versions: Sequence[ArtifactVersion], images: Sequence[str]) -> Iterator[str]:
+    unused = [str(version) for version in versions if not _select_references(images, [version])]
     if unused:
         yield (
             f"The manifests do not use {list_some(unused)} of the release. Check that the value or "
             "the Kustomize image name that sets it is spelled as the manifests expect."
         )
-    if unknown:
+
+
+def _describe_unknown(unknown: Sequence[str], target: Target, *, has_images: bool) -> Iterator[str]:
+    if not unknown:
+        return
+    yield (
+        f"The manifests use images that are not in the release: {list_some(unknown)}. Add them to "
+        "the release, or to the third-party images of the deployment target."
+    )
+    if not has_images:
+        yield "A release without images needs them to be deployed or imported first."
+    pinned = [image for image in unknown if _is_allowed(image.partition("@")[0], target)]
+    if pinned:
+        repository = get_full_repository(printable(pinned[0]))
         yield (
-            f"The manifests use images that are not in the release: {list_some(unknown)}. Add them to "
-            "the release, or to the third-party images of the deployment target."
+            "A third-party pattern with a tag does not match a reference with a digest, because the "
+            f"runtime ignores that tag. Use {repository} or {repository}@* instead."
+        )
+
+
+def _describe_tags(images: Sequence[str], unchanged: Sequence[str]) -> Iterator[str]:
+    by_tag = [image for image in images if not get_pinned_digest(image) and image not in unchanged]
+    if by_tag:
+        yield (
+            f"The digest is not enforced for {list_some(by_tag)}, because the manifests use the tag. "
+            "Running containers are compared with the release after the deployment."
         )
 
 

@@ -5,7 +5,7 @@ The messages name objects and fields, never their values.
 """
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, TypedDict
 
 from catalog.models import ArtifactKind, ArtifactVersion
@@ -55,50 +55,86 @@ def find_side_effects(
         before, after: the rendering's objects without their unstable fields.
         digest: the digest of ``after``, as in approval statements.
     """
+    effects: SideEffects = {"side_effects": [], "chart_effects": []}
     versions = list(change_request.release.artifact_versions.select_related("artifact"))
-    environment = change_request.environment_id
-    present = present_in([environment], [version.artifact_id for version in versions])
+    environment_id = change_request.environment_id
+    present = present_in([environment_id], [version.artifact_id for version in versions])
     steps = build_version_changes(versions, present)
     changed = [step for step in steps if step.changes_content]
-    items = change_request.release.items.select_related("artifact_version")
-    restored = find_cleared_request(
-        change_request, versions, find_source_requests(change_request, items)
-    )
-    restored = restored and (find_restored_request(change_request) or restored)
-    approved = (
-        restored.statement.document.get("diff", {}) if restored and restored.statement else {}
-    )
-    is_as_approved = approved.get("after") == digest
+    restored = _find_restored_request(change_request, versions)
+    is_as_approved = _get_approved_digest(restored) == digest
     if is_as_approved and not changed and not changes_values(change_request):
-        return {"side_effects": [], "chart_effects": []}  # it repairs drift
-    messages = []
-    if keys := rendering.overwritten_values:
-        messages.append(f"It overwrites values that were set in Git: {list_some(keys)}.")
-    images = _Images(steps if restored else changed, steps, environment, before, after)
+        return effects  # it repairs drift
+
+    allowed = steps if restored else changed
+    images = _Images(allowed, steps, environment_id, before, after)
     old, new = images.mask(before, "before"), images.mask(after, "after")
-    if misplaced := images.find_misplaced(old, new):
-        messages.append(f"It replaces the image of another artifact in {list_some(misplaced)}.")
-    effects: SideEffects = {"side_effects": messages, "chart_effects": []}
+    effects["side_effects"] += _describe_overwrites(rendering, images.find_misplaced(old, new))
     if is_as_approved or changes_values(change_request):  # values may change any field
         return effects
-    names = [step.to.artifact.name for step in (steps if restored else changed)]
-    replacements = models.list_replacements(names)
-    fields = [
+
+    replacements = models.list_replacements([step.to.artifact.name for step in allowed])
+    fields = _find_unexplained_fields(old, new, images, replacements)
+    _add_changed_fields(effects, fields, changed)
+    return effects
+
+
+def _find_restored_request(
+    change_request: ChangeRequest, versions: Sequence[ArtifactVersion]
+) -> ChangeRequest | None:
+    """Return the request whose approval a rollback relies on."""
+    items = change_request.release.items.select_related("artifact_version")
+    sources = find_source_requests(change_request, items)
+    cleared = find_cleared_request(change_request, versions, sources)
+    if cleared is None:
+        return None
+    return find_restored_request(change_request) or cleared
+
+
+def _get_approved_digest(request: ChangeRequest | None) -> str | None:
+    if request is None or request.statement is None:
+        return None
+    digest: str | None = request.statement.document.get("diff", {}).get("after")
+    return digest
+
+
+def _describe_overwrites(rendering: Rendering, misplaced: Sequence[str]) -> Iterator[str]:
+    if rendering.overwritten_values:
+        keys = list_some(rendering.overwritten_values)
+        yield f"It overwrites values that were set in Git: {keys}."
+    if misplaced:
+        yield f"It replaces the image of another artifact in {list_some(misplaced)}."
+
+
+def _find_unexplained_fields(
+    old: Mapping[_Field, Any],
+    new: Mapping[_Field, Any],
+    images: _Images,
+    replacements: Sequence[tuple[str, str]],
+) -> list[_Field]:
+    """Return the fields that change for another reason than the released images and models."""
+    return [
         field
         for field in sorted(old.keys() | new.keys())
         if not images.explains(field, old.get(field, _ABSENT), new.get(field, _ABSENT))
         and not _replaces_reference(old.get(field), new.get(field), replacements)
         and not _removes_empty_container(field, old, new)
     ]
+
+
+def _add_changed_fields(
+    effects: SideEffects, fields: Sequence[_Field], changed: Sequence[VersionChange]
+) -> None:
     charts = [step for step in changed if step.to.artifact.kind == ArtifactKind.CHART]
-    others = [_describe(field) for field in fields if not (charts and _is_version_label(field))]
-    if others and not charts:
-        messages.append(f"It changes more than its images: {list_some(others)}.")
-    elif others and any(step.present for step in charts):  # a first deployment is never standard
-        effects["chart_effects"].append(
-            f"Its chart changes more than versions: {list_some(others)}."
-        )
-    return effects
+    if charts:
+        fields = [field for field in fields if not _is_version_label(field)]
+    if not fields:
+        return
+    names = list_some([_describe(field) for field in fields])
+    if not charts:
+        effects["side_effects"].append(f"It changes more than its images: {names}.")
+    elif any(step.present for step in charts):  # a first deployment is never standard
+        effects["chart_effects"].append(f"Its chart changes more than versions: {names}.")
 
 
 def _is_version_label(field: _Field) -> bool:

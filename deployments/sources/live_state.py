@@ -104,25 +104,51 @@ def _explain_gap(
     sources: Sequence[SnapshotSource], pool: SourcePool, approved: Mapping[str, DeployedArtifact]
 ) -> str:
     """Return why a change could go unnoticed, if it could."""
+    return (
+        _explain_silent_sources(sources, pool)
+        or _explain_unconfirmed_sources(sources)
+        or _explain_unverified_items(sources)
+        or _explain_uncovered_artifacts(sources, approved)
+    )
+
+
+def _explain_silent_sources(sources: Sequence[SnapshotSource], pool: SourcePool) -> str:
     advice = "Check the job, or retire the source."
-    if overdue := [source.name for source in sources if source.is_overdue]:
+    overdue = [source.name for source in sources if source.is_overdue]
+    if overdue:
         return f"The snapshot from {join_first(overdue)} is overdue. {advice}"
-    if empty := [row.name for row in sources if not row.images and not pool.has_peer(row)]:
+    empty = [source.name for source in sources if not source.images and not pool.has_peer(source)]
+    if empty:
         return f"The last snapshot from {join_first(empty)} was empty. {advice}"
-    if unconfirmed := [
-        row.name for row in sources if row.environment.protected and not row.is_confirmed
-    ]:
-        return (
-            f"The credential of {join_first(unconfirmed)} was not confirmed when it last reported."
-        )
-    if unverified := [message for source in sources for message in explain_unverified(source)]:
-        total = f" In all, {len(unverified)} items are not verified." if unverified[1:] else ""
-        return unverified[0] + total
-    covered = {name for source in sources for name in source.artifacts}
-    uncovered = [run for name, run in approved.items() if run.is_hosted and name not in covered]
-    if missing := [run.display_name for run in uncovered]:
-        return f"No source reports {join_first(missing)}. Add it to a snapshot job, or retire it."
     return ""
+
+
+def _explain_unconfirmed_sources(sources: Sequence[SnapshotSource]) -> str:
+    names = [row.name for row in sources if row.environment.protected and not row.is_confirmed]
+    if not names:
+        return ""
+    return f"The credential of {join_first(names)} was not confirmed when it last reported."
+
+
+def _explain_unverified_items(sources: Sequence[SnapshotSource]) -> str:
+    messages = [message for source in sources for message in explain_unverified(source)]
+    if not messages:
+        return ""
+    if len(messages) == 1:
+        return messages[0]
+    return f"{messages[0]} In all, {len(messages)} items are not verified."
+
+
+def _explain_uncovered_artifacts(
+    sources: Sequence[SnapshotSource], approved: Mapping[str, DeployedArtifact]
+) -> str:
+    covered = {name for source in sources for name in source.artifacts}
+    missing = [
+        run.display_name for name, run in approved.items() if run.is_hosted and name not in covered
+    ]
+    if not missing:
+        return ""
+    return f"No source reports {join_first(missing)}. Add it to a snapshot job, or retire it."
 
 
 def _find_matching_times(matching: Mapping[SnapshotSource, set[str]]) -> dict[str, datetime]:

@@ -8,7 +8,7 @@ Sources: argo-cd ``controller/state.go``, ``controller/sync.go`` and ``autoSync`
 
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple
 
 from deployments.executors.gitops.object_fields import get_field, get_list, get_mapping, get_text
@@ -140,67 +140,97 @@ def _list_hook_jobs(sync_result: dict[str, Any]) -> list[Resource]:
 
 
 def _parse_application(live: dict[str, Any]) -> SyncState:
-    """Hooks do not affect the sync status, and resources that are not pruned keep it OutOfSync."""
-    status = get_mapping(live, "status")
-    sync, operation = get_mapping(status, "sync"), get_mapping(status, "operationState")
-    phase, result = operation.get("phase"), get_mapping(operation, "syncResult")
-    request = get_mapping(operation, "operation", "sync")
-    is_busy = phase in {"Running", "Terminating"} or bool(live.get("operation"))
-    has_failed = phase in {"Failed", "Error"} and not request.get("dryRun")
-    # The history has only complete syncs. A selective one, such as self-healing, runs no hooks.
-    is_complete = phase == "Succeeded" and not (request.get("dryRun") or request.get("resources"))
-    last = result if is_complete else (get_list(status, "history") or [{}])[-1]
-    differing = [
-        item for item in get_list(status, "resources") if item.get("status") == "OutOfSync"
-    ]
-    is_matched = sync.get("status") == "Synced" or (
-        sync.get("status") == "OutOfSync"
-        and get_field(live, "spec", "syncPolicy", "automated", "prune") is not True
-        and {item.get("requiresPruning") for item in differing} == {True}
-    )
-    problems = [
-        (item["type"], get_text(item, "message"))
-        for item in get_list(status, "conditions")
-        if get_text(item, "type").endswith("Error")
-    ]
-    if has_failed or (is_busy and operation.get("retryCount")):
-        problems.append(("SyncFailed", _describe_operation(operation)))
-    condition, message = problems[0] if problems else ("", "")
-    automated = get_field(live, "spec", "syncPolicy", "automated")
-    is_skipped = get_text(live, "metadata", "annotations", "argocd.argoproj.io/skip-reconcile")
-    suspensions = {
-        "spec.syncPolicy.automated.enabled is false": get_field(automated, "enabled") is False,
-        "argocd.argoproj.io/skip-reconcile is true": is_skipped.lower() == "true",
-    }
+    operation = get_mapping(live, "status", "operationState")
     destination = get_mapping(live, "spec", "destination")
     server = get_text(destination, "server").rstrip("/")
-    return SyncState(
-        applied=_read_revision(last, last) if phase == "Succeeded" and not is_busy else Revision(),
-        matched=_read_revision(sync, sync.get("comparedTo"))
-        if is_matched and not is_busy
-        else Revision(),
-        failed=_read_revision(result or request, result or request)
-        if has_failed and not is_busy
-        else Revision(),
+    condition, message = _find_problem(live, operation)
+    state = SyncState(
         failure=_describe_operation(operation),
         condition=condition,
         message=message,
-        running=_read_revision(result or request, result or request)
-        if phase == "Running"
-        else Revision(),
-        progress=get_text(operation, "message") if phase == "Running" else "",
         pinned=_list_pinned_sources(live),
-        suspension=next((name for name, is_set in suspensions.items() if is_set), ""),
-        is_manual=automated is None,
+        suspension=_find_suspension(live),
+        is_manual=get_field(live, "spec", "syncPolicy", "automated") is None,
         namespace=get_text(destination, "namespace"),
         is_local=server == _LOCAL_SERVER or get_text(destination, "name") == _LOCAL_NAME,
         server=server,
-        resources=[
-            Resource(*(get_text(item, key) for key in Resource._fields))
-            for item in get_list(status, "resources")
-        ],
-        hook_jobs=_list_hook_jobs(last),
+        resources=list(map(_parse_resource, get_list(live, "status", "resources"))),
+        hook_jobs=_list_hook_jobs(_get_last_complete_sync(live, operation)),
     )
+    return _add_revisions(state, live, operation)
+
+
+def _add_revisions(state: SyncState, live: dict[str, Any], operation: dict[str, Any]) -> SyncState:
+    attempt = get_mapping(operation, "syncResult") or get_mapping(operation, "operation", "sync")
+    if operation.get("phase") == "Running":
+        progress = get_text(operation, "message")
+        return replace(state, running=_read_revision(attempt, attempt), progress=progress)
+    if _is_busy(live, operation):
+        return state
+    if _matches_git(live):
+        sync = get_mapping(live, "status", "sync")
+        state = replace(state, matched=_read_revision(sync, sync.get("comparedTo")))
+    if _has_failed(operation):
+        return replace(state, failed=_read_revision(attempt, attempt))
+    if operation.get("phase") == "Succeeded":
+        last = _get_last_complete_sync(live, operation)
+        return replace(state, applied=_read_revision(last, last))
+    return state
+
+
+def _is_busy(live: dict[str, Any], operation: dict[str, Any]) -> bool:
+    return operation.get("phase") in {"Running", "Terminating"} or bool(live.get("operation"))
+
+
+def _has_failed(operation: dict[str, Any]) -> bool:
+    is_dry_run = get_field(operation, "operation", "sync", "dryRun")
+    return operation.get("phase") in {"Failed", "Error"} and not is_dry_run
+
+
+def _get_last_complete_sync(live: dict[str, Any], operation: dict[str, Any]) -> Any:
+    """The history has only complete syncs. A selective one, such as self-healing, runs no hooks."""
+    request = get_mapping(operation, "operation", "sync")
+    is_partial = request.get("dryRun") or request.get("resources")
+    if operation.get("phase") == "Succeeded" and not is_partial:
+        return get_mapping(operation, "syncResult")
+    history = get_list(live, "status", "history")
+    return history[-1] if history else {}
+
+
+def _matches_git(live: dict[str, Any]) -> bool:
+    """Hooks do not affect the sync status, and resources that are not pruned keep it OutOfSync."""
+    status = get_field(live, "status", "sync", "status")
+    if status != "OutOfSync":
+        return bool(status == "Synced")
+    if get_field(live, "spec", "syncPolicy", "automated", "prune") is True:
+        return False
+    resources = get_list(live, "status", "resources")
+    differing = [item for item in resources if item.get("status") == "OutOfSync"]
+    return {item.get("requiresPruning") for item in differing} == {True}
+
+
+def _find_problem(live: dict[str, Any], operation: dict[str, Any]) -> tuple[str, str]:
+    """Return the name and the message of what is wrong; empty if nothing is."""
+    for item in get_list(live, "status", "conditions"):
+        if get_text(item, "type").endswith("Error"):
+            return item["type"], get_text(item, "message")
+    is_retrying = _is_busy(live, operation) and operation.get("retryCount")
+    if _has_failed(operation) or is_retrying:
+        return "SyncFailed", _describe_operation(operation)
+    return "", ""
+
+
+def _find_suspension(live: dict[str, Any]) -> str:
+    if get_field(live, "spec", "syncPolicy", "automated", "enabled") is False:
+        return "spec.syncPolicy.automated.enabled is false"
+    is_skipped = get_text(live, "metadata", "annotations", "argocd.argoproj.io/skip-reconcile")
+    if is_skipped.lower() == "true":
+        return "argocd.argoproj.io/skip-reconcile is true"
+    return ""
+
+
+def _parse_resource(item: Any) -> Resource:
+    return Resource(get_text(item, "kind"), get_text(item, "namespace"), get_text(item, "name"))
 
 
 def _get_conditions(live: dict[str, Any]) -> dict[str, dict[str, Any]]:
