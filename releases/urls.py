@@ -7,6 +7,8 @@ from releases.views import (
     baselines,
     calendar,
     calendar_feeds,
+    card_editing,
+    card_list,
     cards,
     change_requests,
     deploy_model,
@@ -198,10 +200,10 @@ policy_patterns: list[URLPattern | URLResolver] = [
 
 card_patterns: list[URLPattern | URLResolver] = [
     path("model-plots/<int:pk>/", plots.PlotImage.as_view(), name="model-plot"),
-    path("model-cards/", cards.ModelCardsPage.as_view(), name="cards"),
+    path("model-cards/", card_list.ModelCardsPage.as_view(), name="cards"),
     path(MODEL_CARD_PATH, cards.ModelCardPage.as_view(), name="card"),
-    path(f"{MODEL_CARD_PATH}edit/", cards.EditModelCard.as_view(), name="edit-card"),
-    path(f"{MODEL_CARD_PATH}import/", cards.ImportModelCard.as_view(), name="import-card"),
+    path(f"{MODEL_CARD_PATH}edit/", card_editing.EditModelCard.as_view(), name="edit-card"),
+    path(f"{MODEL_CARD_PATH}import/", card_editing.ImportModelCard.as_view(), name="import-card"),
     path(f"{MODEL_CARD_PATH}review/", cards.ReviewModelCard.as_view(), name="review-card"),
     path(f"{MODEL_CARD_PATH}compare/", cards.CompareModelCard.as_view(), name="compare-card"),
     path(

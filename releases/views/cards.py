@@ -1,45 +1,25 @@
-"""Pages that list, show, edit, compare and review model cards."""
+"""The page of a model card, with its review, comparison and export."""
 
-from collections.abc import Mapping
-from typing import Any, BinaryIO, Final, cast
+from typing import Any, Final
 
-from django import forms
-from django.core.exceptions import PermissionDenied
-from django.core.files.uploadedfile import UploadedFile
-from django.core.paginator import InvalidPage, Paginator
-from django.db.models import Exists, OuterRef, Q, QuerySet
-from django.http import Http404, HttpRequest, HttpResponse, QueryDict
+from django.db.models import Exists, OuterRef, Q
+from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from audit.errors import InvalidAuditEvent
 from catalog.access.project_permissions import ProjectPermissions, get_project_permissions
-from catalog.errors import DomainError
-from catalog.models import ArtifactKind, ArtifactVersion, ProjectUserObjectPermission, User
-from catalog.permissions import Permission, is_administrator
-from catalog.views.action_errors import get_error_status
-from catalog.views.page import FormPage, Page, PageAction
+from catalog.models import ArtifactKind, ArtifactVersion
+from catalog.permissions import Permission
+from catalog.views.page import Page, PageAction
 from models_registry.inventory.models import InventoryModel
-from releases.actions.import_card import import_model_card
 from releases.actions.review_card import get_reviewer_conflict, review_model_card
-from releases.actions.save_card import save_model_card
-from releases.errors import CardChanged
 from releases.forms.cards import (
-    NO_CARD_FILTER_VALUE,
-    ImportCardForm,
-    ModelCardFilterForm,
-    ModelCardForm,
     ReviewCardForm,
-    content_to_form_values,
 )
-from releases.forms.table_field import ADD_ROW_BUTTON, apply_row_button
 from releases.model_review.cards.card_state import get_missing_revision_fields
 from releases.model_review.cards.content import (
-    OWNER_TITLE,
-    RISK_TIER_TITLE,
     diff_card_content,
-    diff_card_metrics,
 )
 from releases.model_review.cards.display import (
     build_card_groups,
@@ -47,16 +27,11 @@ from releases.model_review.cards.display import (
     get_card_badges,
 )
 from releases.model_review.cards.downloads import build_cyclonedx_download, build_readme_download
-from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
-from releases.model_review.cards.prefill import get_initial_card_content, get_initial_ownership
 from releases.model_review.cards.review_schedule import get_review_interval_months
 from releases.model_review.cards.revisions import get_current_revision
-from releases.model_review.cards.valid_reviews import find_valid_reviews, prefetch_reviews
-from releases.models import CardReview, CardRevision, CardSource, ModelCard
-from releases.models.card import is_deployed_expression
-from releases.views.card_baseline import find_review_baseline
+from releases.models import CardReview, CardRevision, ModelCard
+from releases.views.card_differences import describe_unreviewed_changes, diff_ownership
 
-PAGE_SIZE: Final = 25
 MAX_REVISIONS: Final = 50
 MAX_REVIEWS: Final = 20
 MAX_REVISION_NUMBER: Final = 2**31 - 1
@@ -134,7 +109,7 @@ class ModelCardPage(Page):
             "revisions": self.revisions,
             "reviews": [row for row in reviews if row.revision.card_id == card.pk],
             "objections": [row for row in reviews if row.revision.card_id != card.pk],
-            "changes": _describe_unreviewed_changes(card, revision),
+            "changes": describe_unreviewed_changes(card, revision),
             "imported": describe_card_import(revision),
             **self._get_review_context(card, revision),
         }
@@ -199,118 +174,6 @@ class ReviewModelCard(PageAction, ModelCardPage):
         return f"Revision approved. The next review is due on {review.next_review_at:%-d %B %Y}."
 
 
-class _CardFormPage(FormPage, ModelCardPage):
-    """Base form page for users who can edit the card."""
-
-    def get_context(self) -> dict[str, Any]:
-        """Check the permission before showing the form."""
-        if not self.may_edit:
-            raise PermissionDenied(
-                "You do not have permission to edit model cards in the project "
-                f"{self.version.artifact.project}. Ask a project administrator for a role with "
-                "that permission."
-            )
-        return {
-            "version": self.version,
-            "artifact": self.version.artifact,
-            "card": self.card,
-            "crumbs": [*self.crumbs, ("Model card", self.get_success_url())],
-            "cancel_url": self.get_success_url(),
-        }
-
-
-class EditModelCard(_CardFormPage):
-    """``/artifact-versions/<id>/card/edit/``."""
-
-    template_name = "releases/cards/edit.html"
-
-    @cached_property
-    def prefill(self) -> tuple[dict[str, Any], CardSource, str]:
-        """The form's initial values, their source, and a message that describes the source."""
-        current = get_current_revision(self.card)
-        if current is not None:
-            return (
-                _build_initial(current.content, current.owner, current.risk_tier),
-                CardSource.EDITED,
-                "",
-            )
-        content, source, before = get_initial_card_content(self.version)
-        initial = _build_initial(content, *get_initial_ownership(self.version, before))
-        return initial, source, _describe_prefill(content, before)
-
-    def get_form(self, data: Any = None) -> forms.Form:
-        """Return the form, prefilled from the current revision or the defaults for a new card."""
-        number = self.card.revision if self.card else 0
-        initial = {} if data is not None else {**self.prefill[0], "expected": number}
-        return ModelCardForm(self.version.artifact.project, data, initial=initial)
-
-    def get_context(self) -> dict[str, Any]:
-        return {**super().get_context(), "beginning": self.prefill[2]}
-
-    def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Save the card, or add or remove a table row without saving."""
-        project = self.version.artifact.project
-        values = apply_row_button(ModelCardForm(project), request.POST)
-        if values is None:
-            return super().post(request, **kwargs)
-        new = request.POST.get(ADD_ROW_BUTTON, "")
-        return self.render_page(
-            form=ModelCardForm(project, initial={**values, ADD_ROW_BUTTON: new})
-        )
-
-    def perform_action(self, fields: dict[str, Any]) -> str:
-        revision = save_model_card(
-            self.version,
-            {name: fields[name] for name in CARD_FIELDS_BY_NAME if fields.get(name)},
-            owner=fields["owner"],
-            risk_tier=fields["risk_tier"],
-            note=fields["note"],
-            expected=fields["expected"],
-            source=self.prefill[1],
-            by=self.caller,
-        )
-        return f"Revision {revision.number} saved."
-
-    def render_error(
-        self, error: DomainError | InvalidAuditEvent, form: forms.Form | None
-    ) -> HttpResponse:
-        """On an edit conflict, link to the other revision and let the user submit again to overwrite it."""
-        if not isinstance(error, CardChanged):
-            return super().render_error(error, form)
-        edited = parse_revision_number(self.request.POST.get("expected", ""))
-        self.card = ModelCard.objects.select_related("owner").get(artifact_version=self.version)
-        data = self.request.POST.copy()
-        data["expected"] = str(self.card.revision)
-        retry_form = self.get_form(data)
-        retry_form.add_error(None, error.message)
-        compare = reverse("releases:compare-card", args=[self.version.pk])
-        changed = (
-            f"{compare}?old={edited}&new={self.card.revision}" if edited else self.get_success_url()
-        )
-        return self.render_page(get_error_status(error), form=retry_form, changed_url=changed)
-
-
-class ImportModelCard(_CardFormPage):
-    """``/artifact-versions/<id>/card/import/``."""
-
-    template_name = "releases/cards/import.html"
-
-    def get_form(self, data: Any = None) -> forms.Form:
-        return ImportCardForm(data, self.request.FILES if data is not None else None)
-
-    def perform_action(self, fields: dict[str, Any]) -> str:
-        upload: UploadedFile[Any] = fields["file"]
-        revision = import_model_card(
-            self.version,
-            cast("BinaryIO", upload.file),
-            file_name=upload.name or "",
-            replace=fields["replace"],
-            by=self.caller,
-        )
-        summary = revision.evidence.summary if revision.evidence else ""
-        return f"Revision {revision.number} saved. {summary}"
-
-
 class CompareModelCard(ModelCardPage):
     """``/artifact-versions/<id>/card/compare/?old=1&new=2``."""
 
@@ -328,7 +191,7 @@ class CompareModelCard(ModelCardPage):
             "old": old,
             "new": new,
             "rows": rows,
-            "people": _diff_ownership(old, new),
+            "people": diff_ownership(old, new),
             "old_label": f"Revision {old.number}",
             "new_label": f"Revision {new.number}",
             "crumbs": [*self.crumbs, ("Model card", self.get_success_url())],
@@ -357,103 +220,12 @@ class ExportModelCard(ModelCardPage):
         )
 
 
-class ModelCardsPage(Page):
-    """``/model-cards/``: cards in all projects by review date, followed by versions without a card."""
-
-    template_name = "releases/cards/cards.html"
-
-    def get_context(self) -> dict[str, Any]:
-        filter_form = ModelCardFilterForm(self.request.GET or None)
-        filters = (
-            filter_form.cleaned_data if filter_form.is_bound and filter_form.is_valid() else {}
-        )
-        condition = Q(card__in=self._filter_cards(filters))
-        if filters.get("state", "") in {"", NO_CARD_FILTER_VALUE} and filters.get("who") != "me":
-            condition |= Q(pk__in=self._get_versions_without_card(filters))
-        rows = ArtifactVersion.objects.filter(condition)
-        rows = rows.select_related("artifact__project", "card__owner")
-        pages = Paginator(rows.order_by("card__next_review_at", "pk"), PAGE_SIZE)
-        try:
-            page = pages.page(self.request.GET.get("page", "1"))
-        except InvalidPage:
-            page = pages.page(1)
-        return {
-            "filter": filter_form,
-            "rows": self._build_rows(list(page)),
-            "count": pages.count,
-            "newer_url": self._build_page_url(page.previous_page_number())
-            if page.has_previous()
-            else "",
-            "older_url": self._build_page_url(page.next_page_number()) if page.has_next() else "",
-        }
-
-    def _filter_cards(self, filters: dict[str, Any]) -> QuerySet[ModelCard]:
-        rows = ModelCard.objects.visible_to(self.caller)
-        if filters.get("state") == NO_CARD_FILTER_VALUE:
-            return rows.none()
-        rows = rows.overdue() if filters.get("state") == "overdue" else rows.requiring_review()
-        if filters.get("state") == "sent-back":
-            rows = rows.filter(is_sent_back=True)
-        if filters.get("state") == "incomplete":
-            rows = rows.filter(is_complete=False)
-        if owner := filters.get("who"):
-            rows = rows.filter(owner=self.caller if owner == "me" else None)
-        if slug := filters.get("project"):
-            rows = rows.filter(project__slug=slug)
-        if filters.get("state") == "unreviewed":
-            reviewed = find_valid_reviews(list(rows.values_list("artifact_version", flat=True)))
-            rows = rows.exclude(artifact_version__in=list(reviewed))
-        return rows
-
-    def _build_rows(self, versions: list[ArtifactVersion]) -> list[dict[str, Any]]:
-        grants = ProjectUserObjectPermission.objects.granted_to(
-            self.caller, Permission.EDIT_MODEL_CARD.codename
-        )
-        editable_project_ids = set(grants.values_list("content_object_id", flat=True))
-        cards: list[ModelCard | None] = [getattr(version, "card", None) for version in versions]
-        prefetch_reviews(list(filter(None, cards)))
-        return [
-            {
-                "version": version,
-                "card": card,
-                "badges": get_card_badges(card) if card else [],
-                "may_write": is_administrator(self.caller)
-                or version.artifact.project_id in editable_project_ids,
-            }
-            for version, card in zip(versions, cards, strict=True)
-        ]
-
-    def _get_versions_without_card(self, filters: dict[str, Any]) -> QuerySet[ArtifactVersion]:
-        """Return each model's latest and deployed versions that have no card."""
-        newer = ArtifactVersion.objects.filter(artifact=OuterRef("artifact"), pk__gt=OuterRef("pk"))
-        rows = ArtifactVersion.objects.visible_to(self.caller).filter(
-            ~Exists(newer) | is_deployed_expression("pk"),
-            card=None,
-            artifact__kind=ArtifactKind.MODEL,
-            artifact__project__archived_at=None,
-        )
-        if slug := filters.get("project"):
-            rows = rows.filter(artifact__project__slug=slug)
-        return rows
-
-    def _build_page_url(self, number: int) -> str:
-        query: QueryDict = self.request.GET.copy()
-        query["page"] = str(number)
-        return f"?{query.urlencode()}"
-
-
 def parse_revision_number(value: str) -> int:
     """Parse a revision number from a request. Returns 0 if it is invalid."""
     is_number = (
         value.isascii() and value.isdecimal() and len(value) <= len(str(MAX_REVISION_NUMBER))
     )
     return min(int(value), MAX_REVISION_NUMBER) if is_number else 0
-
-
-def _build_initial(
-    content: Mapping[str, Any], owner: User | None, risk_tier: str
-) -> dict[str, Any]:
-    return {**content_to_form_values(content), "owner": owner and owner.pk, "risk_tier": risk_tier}
 
 
 def _find_differing_record(card: ModelCard) -> InventoryModel | None:
@@ -465,50 +237,3 @@ def _find_differing_record(card: ModelCard) -> InventoryModel | None:
         and card.risk_tier in {"", record.risk_tier}
     )
     return None if agrees else record
-
-
-def _describe_prefill(content: dict[str, Any], before: CardRevision | None) -> str:
-    if before is not None:
-        return (
-            f"Prefilled with the text of the card for {before.card.artifact_version} and this "
-            "version's datasets and metrics. Not saved yet."
-        )
-    if content:
-        return "Prefilled with this version's registry metadata. Not saved yet."
-    return ""
-
-
-def _describe_unreviewed_changes(card: ModelCard, revision: CardRevision) -> dict[str, Any] | None:
-    if revision.number != card.revision or card.is_reviewed:
-        return None
-    baseline = find_review_baseline(card)
-    if baseline is None:
-        return None
-    old, new = baseline.content, revision.content
-    return {
-        "rows": list(diff_card_content(old | {"metrics": []}, new | {"metrics": []})),
-        "metrics": diff_card_metrics(old, new),
-        "people": _diff_ownership(baseline, revision),
-        "old_label": f"Version {baseline.card.artifact_version.version}, revision {baseline.number}",
-    }
-
-
-def _diff_ownership(old: CardRevision, new: CardRevision) -> list[dict[str, str]]:
-    def name(revision: CardRevision) -> str:
-        return revision.owner.display_name if revision.owner else ""
-
-    pairs = (
-        (OWNER_TITLE, name(old), name(new)),
-        (RISK_TIER_TITLE, old.get_risk_tier_display(), new.get_risk_tier_display()),
-    )
-    return [
-        {"name": title, "change": _classify_change(before, after), "old": before, "new": after}
-        for title, before, after in pairs
-        if before != after
-    ]
-
-
-def _classify_change(before: str, after: str) -> str:
-    if before and after:
-        return "changed"
-    return "removed" if before else "added"

@@ -367,7 +367,7 @@ def test_overdue_cards_appear_in_the_owners_inbox_and_the_list(version_with_card
 def test_card_list_is_paginated_with_a_constant_query_count(world, as_, monkeypatch):
     from releases.actions.save_card import save_model_card  # noqa: PLC0415 -- only here
 
-    monkeypatch.setattr("releases.views.cards.PAGE_SIZE", 4)
+    monkeypatch.setattr("releases.views.card_list.PAGE_SIZE", 4)
     cards, owner = reverse("releases:cards"), factories.person("ines")
 
     def grow(numbers):
