@@ -166,7 +166,10 @@ class RenderedModels:
         return ""
 
     def _is_indirect(self, old: Mention) -> bool:
-        """Return whether the setting now has the environment's alias, or no URI at all."""
+        """Return whether the workload may still load the model without naming its version.
+
+        That is so if the setting now has the environment's alias, or no URI at all.
+        """
         text = self._new[old.location]
         alias = find_moved_alias(self._expected[old.artifact], self._target.environment)
         return ":/" not in text or any(

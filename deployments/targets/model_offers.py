@@ -99,7 +99,7 @@ def parse_model_offer(stored: Mapping[str, Any]) -> ModelOffer:
     return ModelOffer(**{**stored, "location": Location(*stored["location"])})
 
 
-def list_model_offers(target: Target) -> list[ModelOffer]:
+def list_unbound_model_references(target: Target) -> list[ModelOffer]:
     """Return the last test's references that have no binding. Runs no query if it found none."""
     test = getattr(target, "last_test", None)
     return (

@@ -18,7 +18,7 @@ from deployments.models import TargetTest
 from deployments.targets.importing.permissions import require_import_permission
 from deployments.targets.importing.plan import plan_import
 from deployments.targets.importing.readings import get_inventory, get_watched_target
-from deployments.targets.model_offers import list_model_offers
+from deployments.targets.model_offers import list_unbound_model_references
 
 
 class ImportForm(ReasonForm):
@@ -57,7 +57,7 @@ class BaseImportPage(BaseEnvironmentPage):
             **context,
             "plan": plan,
             "plan_digest": canonical_digest(plan),
-            "model_offers": list_model_offers(target),
+            "model_offers": list_unbound_model_references(target),
         }
 
     def get_success_url(self) -> str:

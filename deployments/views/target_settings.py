@@ -13,7 +13,7 @@ from deployments.executors.watching import is_watched
 from deployments.models import Target
 from deployments.targets.connection_test import is_testable
 from deployments.targets.importing.permissions import IMPORT_PERMISSIONS
-from deployments.targets.model_offers import list_model_offers
+from deployments.targets.model_offers import list_unbound_model_references
 from deployments.targets.unbound_containers import get_unbound_containers
 from models_registry.models.alias import ALIAS_EXECUTOR
 from models_registry.sync.aliases import get_environment_alias
@@ -92,7 +92,7 @@ class TargetSettingsPage(BaseTargetPage):
             "has_bindings": is_watched(target)
             or target.model_bindings
             or get_executor(target).renders,
-            "model_offers": list_model_offers(target),
+            "model_offers": list_unbound_model_references(target),
             "bindable": get_unbound_containers(self.environment, target),
             "is_testable": is_testable(target),
             "may_import": self.may_import,

@@ -19,7 +19,7 @@ from deployments.executors.model_values import MODEL_VALUES_FIELD
 from deployments.executors.registry import get_executor, target_fields
 from deployments.forms import DeploymentTargetForm, WorkloadBindingForm
 from deployments.models import Target
-from deployments.targets.model_offers import list_model_offers
+from deployments.targets.model_offers import list_unbound_model_references
 from deployments.views.target_settings import TargetSettingsPage, get_target_settings_url
 
 
@@ -58,7 +58,7 @@ class DeploymentTargetFormPage(CredentialFormPage, BaseEnvironmentPage):
             "timeout_seconds": None if is_default else target.timeout_seconds,
         }
         if key := self.request.GET.get("bind"):
-            for offer in list_model_offers(target):
+            for offer in list_unbound_model_references(target):
                 if offer.key == key:
                     name = MODEL_VALUES_FIELD.name
                     current[name] = current[name] | offer.model_values

@@ -20,7 +20,7 @@ from integrations.git_providers.reviews.origins import fetch_commit_origin
 from integrations.outbound.client import TransientError
 from releases.contents.code_reviews import CommitOrigin
 from releases.models import CommitLookup, CorrectionCause, RecordCorrection
-from releases.records.corrections import add_origins
+from releases.records.corrections import record_commit_origins
 
 _RETRY_SECONDS: Final = 15 * 60
 _PUSH_LOG_DELAY: Final = timedelta(minutes=1)
@@ -76,7 +76,7 @@ def _correct_records(
                     origins.setdefault(row.record_id, {})[row.commit] = origin
     finally:
         for number, found in origins.items():
-            add_origins(number, found)
+            record_commit_origins(number, found)
 
 
 def find_recorded_authors(

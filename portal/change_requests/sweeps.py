@@ -7,7 +7,7 @@ from catalog.models import ArtifactKind
 from models_registry.models import ModelVersion
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.context.loaders.production_floor import ProductionFloor
-from releases.context.loaders.sweep_ranking import FloorResult, RankedVersion, rank_versions
+from releases.evaluation.sweep_ranking import FloorResult, RankedVersion, rank_versions
 from releases.model_review.comparison.row_summary import format_score
 from releases.models import ModelCandidate
 

@@ -14,7 +14,7 @@ from deployments.executors.model_values import MODEL_VALUES_FIELD
 from deployments.executors.registry import get_executor
 from deployments.models import Target
 from deployments.targets.helm_releases import get_helm_releases
-from deployments.targets.model_offers import ModelOffer, list_model_offers
+from deployments.targets.model_offers import ModelOffer, list_unbound_model_references
 from models_registry.models import RegisteredModel
 from portal.setup.writes import Write
 from releases.forms.policy_rules.base import build_checkboxes
@@ -39,7 +39,7 @@ def find_references(targets: Iterable[Target], model: RegisteredModel) -> Iterat
         if get_helm_releases(target) or MODEL_VALUES_FIELD.find(target, model.artifact):
             continue
         takes_values = get_executor(target).takes_values(target)
-        for offer in list_model_offers(target):
+        for offer in list_unbound_model_references(target):
             is_match = offer.artifact == model.artifact.name or uri.match(offer.text)
             can_bind = offer.key if takes_values else offer.location.variable
             if is_match and offer.is_whole_value and can_bind:

@@ -19,8 +19,8 @@ from models_registry.models import ModelVersion
 from releases.actions.request_model_version import list_automatic_path, request_model_version
 from releases.changes.queue import enqueue_reevaluation
 from releases.context.loaders.production_floor import ProductionFloor
-from releases.context.loaders.sweep_ranking import RankedVersion, rank_versions
 from releases.errors import AlreadyRequested, IncompatibleModel
+from releases.evaluation.sweep_ranking import RankedVersion, rank_versions
 from releases.model_review.compatibility import explain_incompatible
 from releases.models import Approval, ChangeRequest, ModelCandidate, ModelSubscription
 from releases.models.model_subscription import CANDIDATE_LIFETIME, get_releasable_versions

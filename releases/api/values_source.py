@@ -15,7 +15,7 @@ from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.artifacts.commits import MAX_COMMITS
-from releases.contents.values_history import find_values_base
+from releases.contents.values_history import find_deployed_values_commit
 
 
 class ValuesSourceSerializer(StrictSerializer):
@@ -59,4 +59,4 @@ class ValuesBaseView(BaseApiView):
         """List the commits after it in the `values_source` of a new change request."""
         environment = self.get_environment(slug, name)
         repository = request.query_params.get("repository", "")
-        return Response({"commit": find_values_base(environment.pk, repository)})
+        return Response({"commit": find_deployed_values_commit(environment.pk, repository)})

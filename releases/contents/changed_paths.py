@@ -27,7 +27,11 @@ def join_paths(groups: Iterable[Collection[str] | None]) -> Paths:
 def find_changed_paths(
     pairs: Sequence[tuple[ArtifactVersion, int | None]], graph: VersionGraph | None = None
 ) -> list[Paths]:
-    """Compare pairs of a version and a deployed version's ID, in at most four queries."""
+    """Return the files that each version changes, or None if they are unknown; at most four queries.
+
+    Args:
+        pairs: each version with the ID of the deployed one.
+    """
     external = _select_external([version for version, _ in pairs])
     built = [(version, pk) for version, pk in pairs if pk and version not in external]
     if graph is None or not graph.covers(built):

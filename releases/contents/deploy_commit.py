@@ -21,7 +21,7 @@ _FULL_HASH: Final = re.compile(r"[0-9a-f]{40}|[0-9a-f]{64}")
 def get_deploy_commit(request: ChangeRequest) -> str:
     """Return the commit, or an empty string if none is known."""
     return request.commit or next(
-        iter(_list_release_commits(request) or _find_precedents(request)), ""
+        iter(_list_release_commits(request) or _list_earlier_deploy_commits(request)), ""
     )
 
 
@@ -47,14 +47,14 @@ def choose_deploy_commit(request: ChangeRequest) -> str:
     if own:
         return next(iter(elsewhere), own[0])
     here = _list_named(request.environment.change_requests.all())
-    return next(chain(_find_precedents(request), elsewhere, here), "")
+    return next(chain(_list_earlier_deploy_commits(request), elsewhere, here), "")
 
 
 def is_new_deploy_commit(request: ChangeRequest) -> bool:
     """Return whether the request names a commit that neither built the release nor is in use here."""
     here = _list_named(request.environment.change_requests.all())
     return request.commit not in chain(
-        _list_release_commits(request), _find_precedents(request), here
+        _list_release_commits(request), _list_earlier_deploy_commits(request), here
     )
 
 
@@ -74,7 +74,7 @@ def _list_release_commits(request: ChangeRequest) -> list[str]:
     )
 
 
-def _find_precedents(request: ChangeRequest) -> Iterator[str]:
+def _list_earlier_deploy_commits(request: ChangeRequest) -> Iterator[str]:
     """Yield the commit that deployed this release here before, and the deployed commit."""
     requests = request.environment.change_requests.all()
     yield from _list_named(requests.filter(release=request.release_id))

@@ -3,7 +3,7 @@
 from typing import TypedDict
 
 
-class Party(TypedDict, total=False):
+class StoredAuthor(TypedDict, total=False):
     """Someone behind a change. An empty one is unknown, and cannot be linked to an account.
 
     Attributes:
@@ -25,6 +25,6 @@ class Origin(TypedDict):
     """Who is behind some commits, according to the Git provider."""
 
     commits: list[str]
-    writers: list[Party]
-    merged_by: list[Party]
+    writers: list[StoredAuthor]
+    merged_by: list[StoredAuthor]
     is_reviewed: bool

@@ -23,7 +23,10 @@ def load_release_builds(project_id: int, label: str) -> list[Release]:
 
 
 def get_release_origin(release: Release) -> BuildOrigin:
-    """A release is CI's if confirmed CI created it and registered its rebuilt versions."""
+    """Return who built the release, which decides whether it can replace an earlier build.
+
+    It counts as CI's if confirmed CI created it and registered its rebuilt versions.
+    """
     base = parse_build_label(release.version).base
     rebuilt = [row for row in release.artifact_versions.all() if is_rebuild_of(row, base)]
     is_from_ci = (

@@ -53,7 +53,7 @@ def clean_values_source(source: Mapping[str, Any] | None, *, by: User) -> dict[s
     )
 
 
-def find_values_base(
+def find_deployed_values_commit(
     environment_id: int, repository: str, *, before: ChangeRequest | None = None
 ) -> str:
     """Return the commit of the deployed values or, failing that, of their release; or ""."""
@@ -82,7 +82,7 @@ def find_values_history(request: ChangeRequest) -> ValuesHistory:
     if not source or not source["commits"]:
         return ValuesHistory(gap="CI changed the Helm values without a new commit")
     commits, gap = source["commits"], ""
-    base = find_values_base(request.environment_id, source["repository"], before=request)
+    base = find_deployed_values_commit(request.environment_id, source["repository"], before=request)
     ancestors = {source["authors_since"], *(row["id"] for row in commits)} - {source["commit"]}
     if base not in ancestors:
         gap = "the commits of the Helm values do not continue from the deployed values"

@@ -28,7 +28,6 @@ from releases.contents.deployed_versions import (
 )
 from releases.contents.further_commits import FurtherCommits
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
-from releases.contents.outside_commits import find_outside_commits
 from releases.contents.same_releases import OverlappingRelease, find_overlapping_releases
 from releases.contents.stored_summary import get_summary
 from releases.contents.values import changes_values
@@ -44,6 +43,7 @@ from releases.context.exposure import ExposureFacts
 from releases.context.fact import ExpiredContextError, fact
 from releases.context.gates import GateFacts
 from releases.context.loaders.disputes import select_open_comments
+from releases.context.loaders.outside_commits import find_outside_commits
 from releases.context.models import ModelFacts
 from releases.context.past import PastFacts
 from releases.context.people import PeopleFacts
@@ -211,7 +211,7 @@ class ChangeContext:
         return select_starting_versions(self.possible_versions)
 
     @fact
-    def applied_ids(self) -> dict[int, int]:
+    def applied_version_ids(self) -> dict[int, int]:
         """Artifact ID → the ID of the version that the target has applied."""
         rows = (row.version for row in self.deployed if row.is_certain and row.was_applied)
         return {version.artifact_id: version.pk for version in rows}
@@ -337,7 +337,7 @@ class ChangeContext:
     @property
     def _commit_ranges(self) -> list[tuple[ArtifactVersion, int | None]]:
         return [
-            (version, self.applied_ids.get(version.artifact_id))
+            (version, self.applied_version_ids.get(version.artifact_id))
             for version in self.versions
             if version.artifact.kind not in NON_CUMULATIVE_KINDS
         ]

@@ -213,7 +213,7 @@ class ModelFacts(FactGroup):
         return load_version_data(self._with_champions, at=at, kinds=kinds)
 
     def _with_deployed(self, versions: Iterable[ArtifactVersion]) -> list[int]:
-        deployed = self._change.applied_ids
+        deployed = self._change.applied_version_ids
         return [pk for row in versions for pk in (row.pk, deployed.get(row.artifact_id)) if pk]
 
 

@@ -70,7 +70,7 @@ class PastFacts(FactGroup):
         return VersionOutcomes(self.requests, self._change.changed or self._change.versions)
 
     @fact
-    def fact_sources(self) -> SameContent:
+    def versions_with_same_content(self) -> SameContent:
         """The other versions whose rejections and objections apply to each version."""
         return find_fact_sources([step.to for step in self._change.steps])
 

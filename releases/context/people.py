@@ -20,14 +20,14 @@ from releases.approvals.members import EnvironmentMembers, load_members
 from releases.contents.author_credits import SCRIPTS, AuthorCredit
 from releases.contents.authorship import ReleaseAuthors, match_authors
 from releases.contents.change_history import find_change_history
-from releases.contents.claims import Claim, get_new_versions
-from releases.contents.mergers import remove_mergers
 from releases.contents.stored_summary import get_summary
 from releases.contents.version_changes import VersionChange
 from releases.context.fact import FactGroup, fact
 from releases.context.loaders.author_gaps import find_author_gaps
+from releases.context.loaders.claims import Claim, get_new_versions
 from releases.context.loaders.history_gaps import find_history_gaps
 from releases.context.loaders.matched_authors import Work, list_work, select_matching
+from releases.context.loaders.mergers import remove_mergers
 from releases.context.loaders.provider_authors import ProviderAuthors, load_provider_authors
 from releases.evidence.prompt_evaluations import get_evaluator_ids
 from releases.models import Evidence

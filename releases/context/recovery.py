@@ -6,7 +6,7 @@ from django.db.models import Q
 
 from catalog.models import Membership
 from releases.context.fact import FactGroup, fact
-from releases.history.recent_states import find_last_run
+from releases.context.loaders.recent_states import find_last_run
 from releases.models import AttemptOutcome, StateItem, Waiver
 from releases.states import OPEN_STATES
 

@@ -13,6 +13,7 @@ from common.db.compiled_query import compiled_query, compiled_values
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.rebuilds import find_releases_of_builds
 from releases.context.fact import FactGroup, fact
+from releases.context.loaders.repeated_checks import find_unrepeated, load_comparable_reports
 from releases.context.loaders.report_summaries import (
     ReportSummaries,
     ReportSummary,
@@ -26,7 +27,6 @@ from releases.evidence.earlier_builds import (
     load_version_reports,
 )
 from releases.evidence.prompt_evaluations import was_evaluated_again
-from releases.evidence.repeated_checks import find_unrepeated, load_comparable_reports
 from releases.models import ChangeKind, ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
 from releases.models.inventory import INDEXED_KINDS, ReportFinding
@@ -137,7 +137,7 @@ class ReportFacts(FactGroup):
     def merged(self) -> Mapping[tuple[int, str], Parsed]:
         """The metrics, scans and VEX documents of the requested and deployed versions, by ID and kind."""
         change = self._change
-        ids = {*(version.pk for version in change.versions), *change.applied_ids.values()}
+        ids = {*(version.pk for version in change.versions), *change.applied_version_ids.values()}
         vex = (gate.excused_by for gate in change.gates.definitions if gate.excused_by)
         return get_merged_reports(
             ids, {"metrics", *vex, *(row.kind for row in get_scanner_kinds())}

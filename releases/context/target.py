@@ -9,11 +9,11 @@ from releases.contents.diffs import load_diff
 from releases.contents.further_commits import FurtherCommits
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.locations import VersionPair, find_relocated_labels
-from releases.contents.script_commits import find_script_commits
 from releases.contents.skipped_artifacts import find_skipped_artifacts
 from releases.context.dry_run import DryRun, get_target_dry_run, needs_diff
 from releases.context.fact import FactGroup, fact
 from releases.context.loaders.requests_ahead import find_request_ahead
+from releases.context.loaders.script_commits import find_script_commits
 from releases.history.additions import Addition, select_additions
 from releases.hooks import STATEMENT_TARGET, TARGET_NOT_APPLIED, TARGET_OBSTACLES
 from releases.state_history.reader import find_last_success

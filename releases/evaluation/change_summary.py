@@ -11,7 +11,7 @@ from catalog.artifacts.authors import is_vouched_name, mark_as_vouched
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
 from releases.contents.author_credits import SCRIPTS, is_mlflow_user
-from releases.contents.parties import Origin, Party
+from releases.contents.parties import Origin, StoredAuthor
 from releases.contents.stored_summary import AuthorSource, StoredSummary
 from releases.context.change import ChangeContext
 from releases.evaluation.result import ChangeRequestEvaluation
@@ -51,7 +51,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         skips_history=bool(context.history.claimed_starts or context.history.unlisted_starts),
         versions=[version.pk for version in versions],
         author_counts=[len(version.authors) for version in versions],
-        deployed_versions=context.applied_ids,
+        deployed_versions=context.applied_version_ids,
         has_values_commits=bool(context.values_history.commits),
         is_rollback=context.restored is not None,
         origins=list(_find_origins(evaluation)),
@@ -136,7 +136,7 @@ def _find_origins(evaluation: ChangeRequestEvaluation) -> Iterator[Origin]:
         reviewed = {commit for commit, merge in merges.items() if merge.number in checked}
         reviewed -= {problem["commit"] for problem in review["problems"]}
 
-    def find_users(author: Mapping[str, str]) -> list[Party]:
+    def find_users(author: Mapping[str, str]) -> list[StoredAuthor]:
         return [{"user": accounts[key].pk} for key in get_identity_keys(author) if key in accounts]
 
     for commit, merge in merges.items():

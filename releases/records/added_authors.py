@@ -17,7 +17,7 @@ from catalog.artifacts.authors import (
     without_vouched_mark,
 )
 from catalog.models import ArtifactVersion
-from releases.contents.parties import Party
+from releases.contents.parties import StoredAuthor
 from releases.models import ChangeRecord
 from releases.records.authorship import (
     Accounts,
@@ -55,7 +55,7 @@ def add_admissions(authorship: Authorship, versions: Sequence[ArtifactVersion]) 
     for version in versions:
         earlier = authorship.get("vouchers", {}).get(str(version.pk), ())
         for pk in get_admitted_ids(version):
-            party: Party = {"user": pk, "vouched_for": version.pk}
+            party: StoredAuthor = {"user": pk, "vouched_for": version.pk}
             if pk not in earlier and party not in authorship["authors"]:
                 authorship["authors"].append(party)
 
@@ -90,6 +90,6 @@ def _is_established(rows: Sequence[AddedAuthor]) -> bool:
     return is_confirmed(declarers) or not all(row.declarers for row in direct)
 
 
-def _is_listed(party: Party, authors: Sequence[Party]) -> bool:
+def _is_listed(party: StoredAuthor, authors: Sequence[StoredAuthor]) -> bool:
     has_identity = any(party.get("identity", {}) == row.get("identity") for row in authors)
     return has_identity or party.get("user") in get_user_ids(authors)

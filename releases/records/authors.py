@@ -17,7 +17,7 @@ from catalog.artifacts.commits import MAX_COMMITS, get_commit_people
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
-from releases.contents.parties import Party
+from releases.contents.parties import StoredAuthor
 from releases.contents.stored_summary import AuthorSource, StoredSummary, get_summary
 from releases.models import ChangeRecord, ChangeRequest, CommitLookup
 from releases.records.authorship import Accounts, Authorship, identify, is_unknown
@@ -40,7 +40,7 @@ def list_authors(
     request: ChangeRequest,
     versions: Sequence[ArtifactVersion],
     accounts: Accounts,
-) -> list[Party]:
+) -> list[StoredAuthor]:
     """Return the authors that an evaluation found, and the dependency bots, with their commits."""
     parties = _index_evaluated_authors(summary, request)
     commits = _group_provider_commits(summary)
@@ -66,15 +66,17 @@ def list_authors(
     return list(parties.values())
 
 
-def _index_evaluated_authors(summary: StoredSummary, request: ChangeRequest) -> dict[str, Party]:
+def _index_evaluated_authors(
+    summary: StoredSummary, request: ChangeRequest
+) -> dict[str, StoredAuthor]:
     parties = [identify(author, {}) for author in request.unknown_authors or ()]
-    parties += [Party(user=pk) for pk in summary.authors]
+    parties += [StoredAuthor(user=pk) for pk in summary.authors]
     return {_get_key(party): party for party in parties}
 
 
 def _find_party(
-    author: Mapping[str, str], parties: Mapping[str, Party], accounts: Accounts
-) -> Party | None:
+    author: Mapping[str, str], parties: Mapping[str, StoredAuthor], accounts: Accounts
+) -> StoredAuthor | None:
     """Return who the author of a commit is, if that is one of the parties or a dependency bot."""
     party = identify(author, {})
     if not party or _get_key(party) not in parties:
@@ -94,7 +96,7 @@ def _group_provider_commits(summary: StoredSummary) -> defaultdict[str, set[str]
 
 def list_skipped_authors(
     summary: StoredSummary, versions: Sequence[ArtifactVersion], accounts: Accounts
-) -> list[Party]:
+) -> list[StoredAuthor]:
     """Return those who may have written the history that the change did not list, or did not check."""
     earlier = [
         author
@@ -103,13 +105,13 @@ def list_skipped_authors(
         if BEFORE_STARTING_COMMIT_KEY in author and needs_account(author)
         if identify(author, accounts).get("user") not in summary.authors
     ]
-    unnamed: list[Party] = [{}] if summary.skips_history else []
+    unnamed: list[StoredAuthor] = [{}] if summary.skips_history else []
     return [*unnamed, *(identify(author, {}) for author in earlier)]
 
 
 def list_vouched_names(
     summary: StoredSummary, versions: Mapping[int, ArtifactVersion], accounts: Accounts
-) -> list[Party]:
+) -> list[StoredAuthor]:
     """Return the registry's names that the evaluation matched to no account, and that need none."""
     if summary.is_rollback:
         return []
@@ -199,5 +201,5 @@ def _iter_authors(
                 yield author, "", has_code and is_new
 
 
-def _get_key(party: Party) -> str:
+def _get_key(party: StoredAuthor) -> str:
     return str(party.get("user") or party.get("identity") or party.get("is_bot"))

@@ -5,7 +5,7 @@ from typing import NotRequired, TypedDict
 
 from catalog.artifacts.author_accounts import IDENTITY_KINDS, IdentityKey, get_identity_keys
 from catalog.models import User
-from releases.contents.parties import Origin, Party
+from releases.contents.parties import Origin, StoredAuthor
 
 type Accounts = Mapping[IdentityKey, User]
 
@@ -22,7 +22,7 @@ class Decision(TypedDict):
 class AuthorStatement(TypedDict):
     """An author whom only one person has named, after the decision."""
 
-    author: Party
+    author: StoredAuthor
     by: list[int]
 
 
@@ -40,8 +40,8 @@ class Authorship(TypedDict):
         vouched_names: the registry's names on vouched versions. Each is an author once a person has it.
     """
 
-    authors: list[Party]
-    skipped: list[Party]
+    authors: list[StoredAuthor]
+    skipped: list[StoredAuthor]
     origins: list[Origin]
     decisions: list[Decision]
     excluded: list[int]
@@ -57,11 +57,11 @@ class Authorship(TypedDict):
     has_unvouched_model: NotRequired[bool]
     awaits_provider: NotRequired[bool]
     vouchers: NotRequired[dict[str, list[int]]]
-    vouched_names: NotRequired[list[Party]]
+    vouched_names: NotRequired[list[StoredAuthor]]
     statements: NotRequired[list[AuthorStatement]]
 
 
-def identify(author: Mapping[str, str], accounts: Accounts) -> Party:
+def identify(author: Mapping[str, str], accounts: Accounts) -> StoredAuthor:
     """Return the author's account, or else the names by which one can be linked later."""
     keys = get_identity_keys(author)
     if user := next((accounts[key] for key in keys if key in accounts), None):
@@ -71,15 +71,15 @@ def identify(author: Mapping[str, str], accounts: Accounts) -> Party:
     return {"identity": identity} if identity else {}
 
 
-def is_unknown(party: Party) -> bool:
+def is_unknown(party: StoredAuthor) -> bool:
     return "user" not in party and not party.get("is_bot")
 
 
-def get_user_ids(parties: Iterable[Party]) -> set[int]:
+def get_user_ids(parties: Iterable[StoredAuthor]) -> set[int]:
     return {party["user"] for party in parties if "user" in party}
 
 
-def iter_parties(authorship: Authorship) -> Iterator[Party]:
+def iter_parties(authorship: Authorship) -> Iterator[StoredAuthor]:
     yield from (
         *authorship["authors"],
         *authorship["skipped"],

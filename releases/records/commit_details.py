@@ -15,7 +15,7 @@ def capture_commits(request: ChangeRequest, deployed_ids: dict[int, int]) -> dic
     Names from Git stay in the versions' commit lists, where erasure finds them.
     """
     context = ChangeContext(request)
-    context.applied_ids, context.version_graph = deployed_ids, None
+    context.applied_version_ids, context.version_graph = deployed_ids, None
     details = asdict(context.commits)
     for commit in (*details["new"], *details["taken_back"]):
         del commit["authors"]

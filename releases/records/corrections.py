@@ -68,7 +68,7 @@ def update_records(numbers: Collection[int]) -> None:
         )
 
 
-def add_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None:
+def record_commit_origins(number: int, origins: Mapping[str, CommitOrigin | None]) -> None:
     """Record what the Git provider showed about some commits, and end their lookups."""
     record = ChangeRecord.objects.prefetch_related("corrections").get(pk=number)
     authorship: Authorship = deepcopy(record.assessments[-1].authorship)

@@ -5,7 +5,7 @@ from enum import StrEnum
 from itertools import combinations
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
-from releases.contents.parties import Origin, Party
+from releases.contents.parties import Origin, StoredAuthor
 from releases.contents.stored_summary import AuthorSource
 from releases.records.authorship import Authorship, get_user_ids, is_unknown, iter_parties
 from releases.states import Independence
@@ -53,9 +53,9 @@ class _Contributors(NamedTuple):
     """
 
     origins: Mapping[str, Origin]
-    authors: list[Party]
-    mergers: list[Party]
-    judged: list[Party]
+    authors: list[StoredAuthor]
+    mergers: list[StoredAuthor]
+    judged: list[StoredAuthor]
 
 
 class _Reviewers(NamedTuple):
@@ -237,7 +237,7 @@ def _was_unread(authorship: Authorship) -> bool:
     return authorship.get("author_source") == AuthorSource.UNREAD
 
 
-def _find_hidden_writers(authorship: Authorship) -> list[Party]:
+def _find_hidden_writers(authorship: Authorship) -> list[StoredAuthor]:
     """Return the people behind the commits of bots, and behind all that the provider showed too late."""
     commits = get_bot_commits(authorship)
     return [
@@ -248,7 +248,7 @@ def _find_hidden_writers(authorship: Authorship) -> list[Party]:
     ]
 
 
-def _only_merged(party: Party, origins: Mapping[str, Origin]) -> bool:
+def _only_merged(party: StoredAuthor, origins: Mapping[str, Origin]) -> bool:
     return "commits" in party and all(
         commit in origins
         and party.get("user")
@@ -257,7 +257,7 @@ def _only_merged(party: Party, origins: Mapping[str, Origin]) -> bool:
     )
 
 
-def _is_reviewed(party: Party, origins: Mapping[str, Origin]) -> bool:
+def _is_reviewed(party: StoredAuthor, origins: Mapping[str, Origin]) -> bool:
     """A review is independent only of the authors that were known when it was checked."""
     return (
         "commits" in party

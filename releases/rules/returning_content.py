@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from releases.context.change import ChangeContext
-from releases.context.loaders.regrouped_releases import is_held_against_release
+from releases.context.loaders.regrouped_releases import is_adverse_report
 from releases.evidence.related_reports import exclude_rerun_reports
 from releases.models import ChangeKind
 from releases.reasons import Reason, Risk
@@ -60,7 +60,7 @@ def find_regrouped_releases(context: ChangeContext) -> Iterator[Reason]:
     failures = [
         row
         for row in reports
-        if row.release_id != context.release.pk and is_held_against_release(row)
+        if row.release_id != context.release.pk and is_adverse_report(row)
         if not (restored_at and row.added_at < restored_at)
     ]
     failures = list(exclude_rerun_reports(failures, own))

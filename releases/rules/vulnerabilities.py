@@ -149,7 +149,7 @@ def _add_scans(
     """Add one artifact's scans to the summary, and return the critical and high IDs that they list."""
     version = item.artifact_version
     name = version.artifact.name
-    running = context.applied_ids.get(version.artifact_id)
+    running = context.applied_version_ids.get(version.artifact_id)
     listed: set[str] = set()
     covers_packages = []
     for kind in get_scanner_kinds():

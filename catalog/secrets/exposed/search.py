@@ -14,7 +14,9 @@ _NAME_IN_JSON: Final = re.compile(r'"secret": "([\w.-]{1,100})"')
 
 
 def save_exposed_names(apps: Apps, *, in_proposals: bool = False) -> None:
-    """Add an ``ExposedSecret`` for each name and project that has none.
+    """Find the tokens that were saved as secret names, so that they are masked and get revoked.
+
+    Adds an ``ExposedSecret`` for each name and project that has none.
 
     Args:
         in_proposals: only for the migration. Later, a user could propose any text to have it masked.

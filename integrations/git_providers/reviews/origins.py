@@ -29,7 +29,9 @@ log = structlog.get_logger(__name__)
 def fetch_commit_origin(
     repository: Repository, client: RepositoryClient, commit: str
 ) -> CommitOrigin | None:
-    """Return None unless the provider shows who pushed the content. It can take seconds to log a push.
+    """Ask the Git provider who wrote and who merged a commit.
+
+    Returns None unless the provider shows who pushed the content. It can take seconds to log a push.
 
     Raises:
         TransientError: the provider is unavailable, or rejects the token.

@@ -24,7 +24,7 @@ type SettlementTimes = dict[str | int | None, datetime]
 
 def load_lifted_blocks(context: "ChangeContext") -> Iterator[LiftedBlock]:
     change_request, environment = context.change_request, context.environment
-    content = list(chain(context.versions, *context.past.fact_sources.values()))
+    content = list(chain(context.versions, *context.past.versions_with_same_content.values()))
     digests, artifacts = {row.digest for row in content}, {row.artifact_id for row in content}
     blocks = _load_lifted_blocks(
         project_id=change_request.project_id,

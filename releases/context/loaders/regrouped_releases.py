@@ -35,13 +35,13 @@ def load_regrouped_releases(context: "ChangeContext") -> RegroupedReleases | Non
     digests = [row.release.content_digest for row in others]
     quarantines = list(Bar.objects.all().for_digests(digests, context.project.pk))
     reports = load_reports(Q(release__in=[context.release.pk, *(row.release.pk for row in others)]))
-    if not quarantines and not any(map(is_held_against_release, reports)):
+    if not quarantines and not any(map(is_adverse_report, reports)):
         return None
     running = _find_running(context.environment.pk, others, context.versions)
     return RegroupedReleases(others, quarantines, reports, running)
 
 
-def is_held_against_release(report: Evidence) -> bool:
+def is_adverse_report(report: Evidence) -> bool:
     """Return whether the report failed, or is a person's replacement of another."""
     is_manual_replacement = report.is_manual and bool(vars(report)["has_replaced"])
     return report.outcome == EvidenceOutcome.FAIL or is_manual_replacement

@@ -6,10 +6,10 @@ A change with any reason against them follows the ordinary approval rules instea
 from collections.abc import Iterator, Sequence
 
 from catalog.models import ArtifactVersion
-from releases.contents.claims import get_new_versions
 from releases.contents.earlier_requests import EarlierRequest
 from releases.contents.past_decisions import find_repeated_report_only
 from releases.context.change import ChangeContext
+from releases.context.loaders.claims import get_new_versions
 from releases.models import ChangeKind
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.reasons import ApprovalNeed, Reason

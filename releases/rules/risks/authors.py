@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from catalog.models import User
 from common.text_lists import join_first, join_with_and
-from releases.contents.claims import get_new_versions
 from releases.context.change import ChangeContext
+from releases.context.loaders.claims import get_new_versions
 from releases.reasons import Reason, Risk
 
 

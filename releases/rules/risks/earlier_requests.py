@@ -114,7 +114,8 @@ def _find_requests(context: ChangeContext) -> Iterator[tuple[EarlierRequest, str
     past = context.past
     unsettled = partial(_since_last_success, besides=context.change_request.pk)
     content = {
-        row: [row, *past.fact_sources[row.pk]] for row in context.changed or context.versions
+        row: [row, *past.versions_with_same_content[row.pk]]
+        for row in context.changed or context.versions
     }
     requests = past.get_requests(chain(*content.values(), *past.other_builds.values()))
     if context.changes_values:

@@ -45,7 +45,7 @@ def find_unblocked_failures(
         if GateVerdict.FAIL in verdicts or (verdicts and is_named):
             continue
         is_minor = is_named or verdicts == {GateVerdict.PASS} or not failure.still_counts(unless=())
-        is_deployed = report.artifact_version_id in context.applied_ids.values()
+        is_deployed = report.artifact_version_id in context.applied_version_ids.values()
         risk = Risk.FAILED_REPORT(
             "{detail}",
             detail=failure.message if failure.is_own else failure.message + _name_flaws(report),

@@ -32,7 +32,7 @@ def find_missing_comparisons(
             detail=missing.message,
             gate=gate.gate,
         )
-        deployed = context.applied_ids.get(version.artifact_id)
+        deployed = context.applied_version_ids.get(version.artifact_id)
         finding = RiskFinding.of(
             risk.code, gate.gate, version.digest, deployed, label="the missing comparison"
         )

@@ -123,7 +123,7 @@ def explain_overtaking(number: int) -> Reason:
 
 
 def find_removed_commits(context: ChangeContext) -> Iterator[Reason]:
-    if context.applied_ids and (commits := context.commits.taken_back):
+    if context.applied_version_ids and (commits := context.commits.taken_back):
         names = [f"{row.short} {Truncator(row.title).chars(60)}".strip() for row in commits]
         risk = Risk.REMOVED_COMMITS(
             "Removes {count} deployed commit{count:plural}: {commits}.",

@@ -9,7 +9,7 @@ from catalog.errors import InvalidInput
 from catalog.models import User
 from releases.contents.code_reviews import CommitOrigin
 from releases.models import ChangeRecord, ChangeRequest, CommitLookup
-from releases.records.corrections import add_origins
+from releases.records.corrections import record_commit_origins
 from tests import factories
 from tests.assurance.change_facts.comparison import store
 from tests.assurance.change_report.report import PAGE, read_rows, run_check, store_as_version_0_5
@@ -249,7 +249,7 @@ def test_old_commits_of_bots_are_looked_up_once_the_other_authors_are_known():
 
     assert read_result() == ("unknown", [], "nothing")
     assert CommitLookup.objects.get().commit == "a" * 40
-    add_origins(
+    record_commit_origins(
         ChangeRecord.objects.get().pk, {"a" * 40: CommitOrigin([author("cai")])}
     )  # an imported history
     assert (read_result(), CommitLookup.objects.count()) == (("unknown", [], "nothing"), 0)
