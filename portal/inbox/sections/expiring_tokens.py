@@ -21,8 +21,9 @@ class ExpiringTokensSection(InboxSection):
     position = 31
     source = f"""(
             SELECT token.id AS number, account.project_id, token.expires_at
-            FROM catalog_apitoken token
-            JOIN catalog_serviceaccount account ON account.user_id = token.user_id
+            FROM catalog_serviceaccount account
+            -- OFFSET 0 reads only the tokens of the user's projects, instead of all that expire soon.
+            CROSS JOIN LATERAL (SELECT * FROM catalog_apitoken WHERE user_id = account.user_id OFFSET 0) token
             WHERE token.revoked_at IS NULL
               AND token.expires_at > statement_timestamp() - %(notice_period)s
               AND token.expires_at < statement_timestamp() + %(notice_period)s
