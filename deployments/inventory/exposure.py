@@ -4,13 +4,11 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from django.contrib.postgres.aggregates import ArrayAgg
-from django.db.models import Case, Count, Exists, Func, OuterRef, Q, QuerySet, When
+from django.db.models import Case, Exists, OuterRef, Q, QuerySet, When
 from django.db.models.functions import Now
 from django.utils import timezone
 
 from catalog.models import Environment
-from common.db.arrays import is_in
 from common.db.compiled_query import compiled_values
 from deployments.inventory.table import INVENTORY, is_outdated
 from deployments.models import EnvironmentSummary
@@ -41,28 +39,29 @@ def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mappi
 
 
 def find_problems(project_ids: Collection[int]) -> Problems:
-    """Assess the environments that the projects use. Runs two queries if no row is stale."""
-    environments = Environment.objects.in_use().filter(is_in("project", project_ids)).order_by()
-    # The summary has an overdue source only after a worker has recorded the gap.
-    has_problem = Q(summary__has_problem=True) | Q(target__reported_until__lte=timezone.now())
-    aggregates = {
-        "projects": ArrayAgg("project", filter=has_problem, default=[]),
-        "unscanned": Count("pk", filter=Q(summary__has_gaps=True)),
-    }
-    totals = environments.aggregate(
-        **aggregates, stale=ArrayAgg("project", filter=_is_stale(timezone.now()))
-    )
-    if totals["stale"]:
-        INVENTORY.refresh(totals["stale"])
-        totals = environments.aggregate(**aggregates)
-    critical = _load_critical(list(project_ids))
-    return Problems(set(totals["projects"]), totals["unscanned"], len(critical))
+    """Assess the environments that the projects use. Runs one query if no row is stale."""
+    rows = _load_summaries(list(project_ids), timezone.now())
+    if stale := {project for project, is_stale, *_ in rows if is_stale}:
+        INVENTORY.refresh(stale)
+        rows = _load_summaries(list(project_ids), timezone.now())
+    with_problems, unscanned, vulnerabilities = set(), 0, set()
+    for project, _, has_problem, has_gaps, critical in rows:
+        if has_problem:
+            with_problems.add(project)
+        if has_gaps:
+            unscanned += 1
+        vulnerabilities.update(critical or ())
+    return Problems(with_problems, unscanned, len(vulnerabilities))
 
 
 @compiled_values
-def _load_critical(project_ids: list[int]) -> QuerySet[Environment, Any]:
+def _load_summaries(project_ids: list[int], now: datetime) -> QuerySet[Environment, Any]:
+    # The summary has an overdue source only after a worker has recorded the gap.
+    has_problem = Q(summary__has_problem=True) | Q(target__reported_until__lte=now)
     environments = Environment.objects.in_use().filter(project__in=project_ids).order_by()
-    return environments.values_list(Func("summary__critical", function="unnest")).distinct()
+    return environments.values_list(
+        "project", _is_stale(now), has_problem, "summary__has_gaps", "summary__critical"
+    )
 
 
 def _is_stale(now: datetime | Now) -> Q:

@@ -100,6 +100,7 @@ def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
     quarantines = get_quarantines_by_environment(states)
     critical = get_critical_vulnerabilities(environments)
     calendars = load_environment_calendars(environments, at=now)
+    may_submit_anywhere = is_administrator(user)
     cells: dict[int, list[Cell]] = defaultdict(list)
     for environment, state in states:
         annotations, earlier = vars(environment), cells[environment.project_id]
@@ -113,7 +114,7 @@ def load_rows(projects: Sequence[ProjectSummary], user: User) -> list[Row]:
             pending=[PendingChange(**change) for change in annotations["pending"]["first"]],
             pending_release_ids=annotations["pending"]["releases"],
         )
-        if annotations["may_submit"] or is_administrator(user):
+        if annotations["may_submit"] or may_submit_anywhere:
             cell = replace(cell, promotion=_find_promotion(cell, earlier))
         earlier.append(cell)
     return [Row(project, cells[project.pk]) for project in projects]

@@ -42,7 +42,9 @@ SELECT json_build_array(
     (
         SELECT count(*) FROM releases_changerequest
         WHERE state IN ({", ".join(f"'{state}'" for state in ACTIVE_STATES)})
-            AND project_id IN (SELECT id FROM matching)
+            AND environment_id = ANY(ARRAY(
+                SELECT id FROM catalog_environment WHERE project_id = ANY(ARRAY(SELECT id FROM matching))
+            ))
     ),
     (
         SELECT json_build_array(count(*), count(*) FILTER (WHERE owner_id IS NULL))
