@@ -5,12 +5,11 @@ holds exactly, and only ASCII keys, which sort the same by byte, code point and 
 """
 
 import hashlib
+import json
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Any, Final
 from uuid import UUID
-
-import rfc8785
 
 type Json = bool | int | float | str | Sequence[Json] | Mapping[str, Json] | None
 
@@ -44,7 +43,7 @@ def canonical_bytes(value: object) -> bytes:
     Raises:
         CanonicalizationError: the document is outside the subset, nested too deeply or not valid Unicode.
     """
-    return rfc8785.dumps(_validate_value(value, "$", 0, is_event=False))
+    return _encode(_validate_value(value, "$", 0, is_event=False))
 
 
 def canonical_event_bytes(value: object) -> bytes:
@@ -56,12 +55,17 @@ def canonical_event_bytes(value: object) -> bytes:
     Raises:
         CanonicalizationError: the event breaks these rules or those of ``canonical_bytes``.
     """
-    return rfc8785.dumps(_validate_value(value, "$", 0, is_event=True))
+    return _encode(_validate_value(value, "$", 0, is_event=True))
 
 
 def canonical_digest(value: object) -> str:
     """Return ``sha256:`` followed by the hex digest of a document's canonical bytes."""
     return f"sha256:{hashlib.sha256(canonical_bytes(value)).hexdigest()}"
+
+
+def _encode(value: Json) -> bytes:
+    """For this subset, sorted and compact JSON is the canonical form."""
+    return json.dumps(value, sort_keys=True, ensure_ascii=False, separators=(",", ":")).encode()
 
 
 def _validate_value(value: object, path: str, depth: int, *, is_event: bool) -> Any:

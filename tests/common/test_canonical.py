@@ -6,8 +6,8 @@ import json
 import uuid
 from decimal import Decimal
 
-import orjson
 import pytest
+import rfc8785
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -34,7 +34,7 @@ documents = st.recursive(
 
 @given(documents)
 def test_the_bytes_match_an_independent_encoder(document):
-    assert canonical_bytes(document) == orjson.dumps(document, option=orjson.OPT_SORT_KEYS)
+    assert canonical_bytes(document) == rfc8785.dumps(document)
 
 
 def test_the_strings_and_literals_of_rfc_8785_section_3_2_2():
