@@ -4,10 +4,12 @@ Only stored advisories are read, so an unavailable feed delays nothing.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 
 from catalog.models import ArtifactVersion
+from common.db.compiled_query import compiled_values
 from deployments.advisories.ecosystems import find_scope
 from deployments.advisories.models import KEV, ExploitedVulnerability, Feed, FeedSettings
 from deployments.advisories.states import FeedStatus, MatchReason, MatchStatus
@@ -34,7 +36,12 @@ _Items = Mapping[ArtifactVersion, RunningArtifact]
 
 
 def uses_feeds() -> bool:
-    return FeedSettings.load().enabled
+    return bool(_load_enabled_settings())
+
+
+@compiled_values
+def _load_enabled_settings() -> QuerySet[FeedSettings, Any]:
+    return FeedSettings.objects.filter(enabled=True).values_list("pk")
 
 
 def find_feed_gaps(context: ChangeContext) -> FeedGaps:

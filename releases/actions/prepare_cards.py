@@ -23,6 +23,8 @@ from releases.validation.card_reviews import carry_review_over
 @transaction.atomic(savepoint=False)
 def prepare_model_cards(version_ids: Collection[int]) -> None:
     """Idempotent. A model gets automatic cards once it has a card, or an owner and a purpose."""
+    if not version_ids:
+        return
     has_card = Exists(ModelCard.objects.filter(artifact_version__artifact=OuterRef("artifact")))
     is_described = Q(
         artifact__inventory_model__owner__isnull=False, artifact__inventory_model__purpose__gt=""

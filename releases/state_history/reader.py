@@ -73,7 +73,7 @@ def present_in(
     if before is None:
         items = _read_items(lambda: _load_current(list(environments), list(artifacts)))
     else:
-        items = _find_items_before(environments, artifacts, before)
+        items = _read_items(lambda: _load_before(list(environments), list(artifacts), before))
     groups = _group_by_artifact(items)
     return [_describe(item) for group in groups for item in _select_present(group)]
 
@@ -276,21 +276,6 @@ def _describe(item: StateItem) -> DeployedVersion:
     )
 
 
-def _find_items_before(
-    environments: Collection[int], artifacts: Collection[int], deployment_id: int
-) -> list[StateItem]:
-    later = EnvironmentState.objects.filter(
-        environment=OuterRef("environment"), deployment_id__gte=deployment_id
-    )
-    items = StateItem.objects.filter(
-        Q(ended_by=None) | Q(ended_by__gte=later.order_by("deployment_id").values("pk")[:1]),
-        environment__in=environments,
-        artifact__in=artifacts,
-        state__deployment_id__lt=deployment_id,
-    )
-    return _find_items(environments, items)
-
-
 def _find_items(environments: Collection[int], items: QuerySet[StateItem]) -> list[StateItem]:
     condition = Q(state_items__id__in=Subquery(items.values("pk")))
     rows = _join_items(environments, condition).select_related(*_ITEM_RELATIONS, "item__ended_by")
@@ -337,6 +322,22 @@ def _load_current(environments: list[int], artifacts: list[int]) -> QuerySet[Env
     ids = Artifact.objects.filter(pk__in=artifacts).order_by().values("pk")
     condition = Q(state_items__ended_by=None, state_items__artifact__in=Subquery(ids))
     return _join_items(environments, condition)
+
+
+@compiled_query(*_ITEM_RELATIONS, "item__ended_by")
+def _load_before(
+    environments: list[int], artifacts: list[int], deployment_id: int
+) -> QuerySet[Environment]:
+    later = EnvironmentState.objects.filter(
+        environment=OuterRef("environment"), deployment_id__gte=deployment_id
+    )
+    items = StateItem.objects.filter(
+        Q(ended_by=None) | Q(ended_by__gte=later.order_by("deployment_id").values("pk")[:1]),
+        environment__in=environments,
+        artifact__in=artifacts,
+        state__deployment_id__lt=deployment_id,
+    )
+    return _join_items(environments, Q(state_items__id__in=Subquery(items.values("pk"))))
 
 
 @compiled_query(*_ITEM_RELATIONS)
