@@ -9,7 +9,7 @@ from django.urls import reverse
 from catalog.models import User
 from portal.inbox.section import InboxSection
 from releases.changes.list_rows import RequestSummary
-from releases.reasons import Reason
+from releases.reasons import Effect, Reason
 from releases.reasons.reason import Actor
 from releases.reasons.stored import REASONS_COLUMN, parse_reason
 from releases.workflow.assignees import get_task_key
@@ -38,7 +38,9 @@ class NextStepsSection(InboxSection):
         reason = _find_reason(row, note)
         if reason is None:
             return ""
-        return _MODEL_TASKS.get(reason.actor, reason.next_step)
+        if reason.actor in _MODEL_TASKS:
+            return _MODEL_TASKS[reason.actor]
+        return reason.message if reason.effect == Effect.BLOCK else reason.next_step
 
     def get_url(self, row: RequestSummary, note: str) -> str:
         reason = _find_reason(row, note)

@@ -68,7 +68,7 @@ def test_every_reason_code_that_waits_for_a_person_reaches_their_inbox():
                 request.assignees = find_assignees(evaluation)
                 request.save()
                 [row] = get_tasks(people[code.actor], ("next_steps", "stuck"))
-                assert row.ask in {code.next_step, code.meaning}
+                assert row.ask == (code.meaning if codes is Blocker else code.next_step)
                 assert get_tasks(outsider) == []
                 transaction.set_rollback(True)
 
