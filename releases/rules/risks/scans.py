@@ -20,6 +20,7 @@ from releases.rules.risks.tolerance import (
     find_undecided,
 )
 from releases.rules.vulnerabilities import VulnerabilityRow, VulnerabilitySummary
+from report_formats.inventory import VULNERABILITY_ID
 
 _MAX_NAMED: Final = 5
 
@@ -75,8 +76,11 @@ def find_severe_vulnerabilities(
             )
         findings = [finding for row in rows for finding in undecided[row]]
         is_deployed = not findings and all(row.is_deployed for row in rows)
+        template = "{rating} vulnerabilit{count:plural y,ies}: {findings}."
+        if not all(map(VULNERABILITY_ID.search, names)):  # such as a rule about code
+            template = "{rating} finding{count:plural}: {findings}."
         risk = Risk.VULNERABILITY(
-            "{rating} vulnerabilit{count:plural y,ies}: {findings}.",
+            template,
             rating=rating.capitalize(),
             count=len(names),
             is_deployed=is_deployed,

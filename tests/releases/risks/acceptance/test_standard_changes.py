@@ -72,6 +72,11 @@ def test_finding_that_already_runs_is_not_introduced(make_team, deployed, reques
     assert team.starts(team.submit(requested)) == is_standard
 
 
+def test_result_about_code_is_called_a_finding(exempt):
+    messages = [risk["message"] for risk in exempt.submit(sarif(10)).risks]
+    assert "Critical finding: sql-injection in db.py." in messages
+
+
 @pytest.mark.parametrize("scan", [CRITICAL, sarif(10)])
 def test_author_cannot_claim_that_a_finding_already_runs(exempt, scan):
     exempt.report(scan, exempt.running, by=exempt.ben)
