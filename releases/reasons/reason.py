@@ -37,6 +37,7 @@ class Actor(StrEnum):
 
     NONE = ""
     REQUESTER = "the requester"
+    AUTHOR = "an author of the change"
     APPROVER = "an approver"
     CONTRIBUTOR = "an author or approver"
     CARD_AUTHOR = "the model's owner"

@@ -33,6 +33,7 @@ PERMISSIONS: Final[Mapping[str, Permission]] = {
     Wait.LOCKED: Permission.DEPLOY,
     Actor.PROJECT_MANAGER: Permission.MANAGE_PROJECT,
     Actor.REQUESTER: Permission.CREATE_RELEASE,
+    Actor.AUTHOR: Permission.CREATE_RELEASE,
     Actor.CALENDAR_MANAGER: Permission.MANAGE_CALENDAR,
     Actor.APPROVER: Permission.APPROVE_CHANGE,
     Actor.DEPLOYER: Permission.DEPLOY,
@@ -89,10 +90,10 @@ class AssigneeFinder:
             return ()
         if reason.who == Actor.ADMINISTRATOR:
             return self._get_holders(None)
-        if reason.who == Actor.REQUESTER and (people := self._get_active_contributors()):
-            return (
-                () if reason.effect == Effect.BLOCK else people
-            )  # they see their blocked requests
+        is_for_contributors = reason.who in {Actor.REQUESTER, Actor.AUTHOR}
+        if is_for_contributors and (people := self._get_active_contributors()):
+            # They see their blocked requests without a task.
+            return () if reason.effect == Effect.BLOCK else people
         permission = PERMISSIONS.get(reason.code) or PERMISSIONS.get(reason.who)
         people = self._get_holders(permission) if permission else self._find_for_model(reason)
         return people or self._get_holders(Permission.MANAGE_MEMBERS) or self._get_holders(None)

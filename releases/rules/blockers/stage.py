@@ -30,7 +30,7 @@ def find_blockers(
     context: ChangeContext, gates: Sequence[GateFinding], review: ReviewProgress
 ) -> tuple[Reason, ...]:
     """Return every blocker. The order affects only how they are shown."""
-    return (
+    blockers = (
         *check_quarantines(context),
         *check_policy(context, gates, review),
         *check_protection(context),
@@ -45,14 +45,19 @@ def find_blockers(
         *check_awaited_import(context),
         *check_target(context),
         *check_dry_run(context),
-        *(_address(context, finding) for finding in gates if not finding.is_passing),
+        *(_get_gate_blocker(context, finding) for finding in gates if not finding.is_passing),
     )
+    return tuple(_redirect(context, blocker, Actor.AUTHOR) for blocker in blockers)
 
 
-def _address(context: ChangeContext, finding: GateFinding) -> Reason:
-    """A model that Gatehouse requested has no requester who could act, so its owner does."""
-    blocker, models = finding.blocker, context.models
-    is_about_model = finding.item is not None and finding.item.artifact_version in models.versions
-    if is_about_model and blocker.who == Actor.REQUESTER and models.is_unattended:
-        return replace(blocker, actor=Actor.MODEL_OWNER)
+def _get_gate_blocker(context: ChangeContext, finding: GateFinding) -> Reason:
+    if finding.item is not None and finding.item.artifact_version in context.models.versions:
+        return _redirect(context, finding.blocker, Actor.MODEL_OWNER)
+    return finding.blocker
+
+
+def _redirect(context: ChangeContext, blocker: Reason, actor: Actor) -> Reason:
+    """A request that Gatehouse submitted has no requester who could act."""
+    if blocker.who == Actor.REQUESTER and context.models.is_unattended:
+        return replace(blocker, actor=actor)
     return blocker

@@ -4,8 +4,11 @@ import pytest
 from django.core import mail
 
 from models_registry.inventory.actions.save_record import save_inventory_record
+from releases.models import ChangeRequest
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
+from releases.reasons import Effect
+from releases.reasons.stored import get_reasons
 from tests.integrations.notifications.helpers import advance_time, queue_all, queue_and_send
 from tests.models_registry.subscriptions.scenario import COLUMNS, TRAINING, get_risks
 
@@ -119,3 +122,21 @@ def test_owner_hears_when_production_blocks_an_automatic_request(make_team):
     advance_time(minutes=2)
     queue_and_send()
     assert any(row.to == [team.ben.email] and "is blocked" in row.subject for row in mail.outbox)
+
+
+def test_blocker_of_an_automatic_request_names_no_requester(make_team):
+    team = make_team(
+        gates=[
+            {
+                "name": "scan",
+                "evidence": "sarif",
+                "expression": "evidence.critical == 0",
+                "applies_to": {"kinds": ["image"]},
+            }
+        ]
+    )
+    team.train(0.9)
+    team.pause()
+    request = ChangeRequest.objects.filter(state="blocked").latest("number")
+    [blocker] = get_reasons(request, Effect.BLOCK)
+    assert blocker.who == "an author of the change"
