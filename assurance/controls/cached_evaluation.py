@@ -37,8 +37,6 @@ INLINE_EVALUATION_TIMEOUT: Final = "2s"
 CACHE_REFRESH_AGE: Final = timedelta(minutes=5)
 CACHE_MAX_AGE: Final = CACHE_REFRESH_AGE + CLAIM_TIMEOUT
 """An older result is not shown, because it may miss an exception. Allows for the slowest refresh."""
-_FORMER_ROW_LENGTH: Final = 4
-"""During a rolling upgrade, 0.4.0 queues evaluations without a tier, and reads and stores shorter rows."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -73,9 +71,6 @@ def get_control_evaluation(
     count = ControlCount.objects.filter(key=key).first()
     if count is None:
         count = _queue_evaluation(key, checks, scope.document, shown)
-    elif any(len(row) == _FORMER_ROW_LENGTH for row in count.found or ()):
-        count.found = None
-        _queue_refresh(count)
     elif _is_older(count, CACHE_REFRESH_AGE):
         _queue_refresh(count)
     if count.found is None or _is_older(count, CACHE_MAX_AGE):
@@ -92,10 +87,8 @@ def run_queued_evaluation(pk: int) -> None:
     available = get_all_checks()
     checks = [available[name] for name in count.checks if name in available]
     at = timezone.now()
-    parameters = {"tier": None, **count.parameters}
+    parameters = {"tier": None, **count.parameters}  # an old stored row has no tier
     rows = query_check_rows(checks, parameters, shown=count.shown, within="15min")
-    if "tier" not in count.parameters:
-        rows = [row[:_FORMER_ROW_LENGTH] for row in rows]
     ControlCount.objects.filter(pk=pk).update(
         found=rows, counted_at=at, wanted_at=None, begun_at=None
     )

@@ -24,19 +24,10 @@ _PAGES: Final = {
 }
 """Each with its number of samples."""
 _CSV_ROWS: Final = 5000
-_SET_TIERS_SQL: Final = """
-SET session_replication_role = replica;
-UPDATE releases_statement st SET document = jsonb_set(document, '{environment,tier}', to_jsonb(en.tier))
-FROM releases_changerequest cr JOIN catalog_environment en ON en.id = cr.environment_id
-WHERE cr.statement_id = st.id AND document #>> '{environment,tier}' <> en.tier
-"""
-"""In the benchmark data of 0.5.0, every statement has the tier of the one that was copied."""
 
 
 def prepare(machine: Machine) -> Callable[[], dict[str, float]]:
     """Do what a worker does after an upgrade, warm up, and return the workload."""
-    with machine.postgres.superuser(DATABASE) as superuser:
-        superuser.execute(_SET_TIERS_SQL)
     CHANGE_FACTS.refresh(CHANGE_FACTS.get_stale_keys())
     with machine.postgres.superuser(DATABASE) as superuser:
         superuser.execute("VACUUM ANALYZE")

@@ -345,7 +345,7 @@ CREATE CONSTRAINT TRIGGER models_registry_finding_needs_an_event
         DEFERRABLE INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION audit_require_event('model', 'model_id');
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('models_registry', '0002_no_state_change_without_its_event', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2027-01-08 17:41:52.333820+00:00'::timestamptz NOT NULL;
+ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_due_at" timestamp with time zone DEFAULT '2027-01-09 09:55:46.570470+00:00'::timestamptz NOT NULL;
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_due_at" DROP DEFAULT;
 ALTER TABLE "models_registry_modelversion" ADD COLUMN "intake_tries" smallint DEFAULT 0 NOT NULL CHECK ("intake_tries" >= 0);
 ALTER TABLE "models_registry_modelversion" ALTER COLUMN "intake_tries" DROP DEFAULT;
@@ -2299,6 +2299,34 @@ CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_version AFTER DEL
 CREATE OR REPLACE TRIGGER catalog_artifactversion_marks_change_version_update AFTER UPDATE ON catalog_artifactversion
     FOR EACH ROW WHEN (ROW(OLD.authors, OLD.authors_named_by, OLD.registered_at, OLD.author_statements) IS DISTINCT FROM ROW(NEW.authors, NEW.authors_named_by, NEW.registered_at, NEW.author_statements)) EXECUTE FUNCTION catalog_artifactversion_marks_change_version();
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('assurance', '0010_author_statement_trigger', now()) RETURNING "django_migrations"."id";
+CREATE OR REPLACE FUNCTION releases_changerequest_marks_change() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO catalog_stalemark (table_name, key)
+    SELECT 'change', key FROM (
+        (SELECT OLD.number) UNION (SELECT NEW.number)
+    ) AS affected (key) WHERE key IS NOT NULL;
+    RETURN NULL;
+END
+$$;
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change AFTER INSERT OR DELETE ON releases_changerequest
+    FOR EACH ROW EXECUTE FUNCTION releases_changerequest_marks_change();
+CREATE OR REPLACE TRIGGER releases_changerequest_marks_change_update AFTER UPDATE ON releases_changerequest
+    FOR EACH ROW WHEN (ROW(OLD.number, OLD.project_id, OLD.environment_id, OLD.release_id, OLD.kind, OLD.reason, OLD.requested_by_id, OLD.requested_at, OLD.state, OLD.state_since, OLD.policy_version_id, OLD.statement_id, OLD.notices, OLD.deployed_at, OLD.takes_back_id, OLD.imported, OLD.report_only) IS DISTINCT FROM ROW(NEW.number, NEW.project_id, NEW.environment_id, NEW.release_id, NEW.kind, NEW.reason, NEW.requested_by_id, NEW.requested_at, NEW.state, NEW.state_since, NEW.policy_version_id, NEW.statement_id, NEW.notices, NEW.deployed_at, NEW.takes_back_id, NEW.imported, NEW.report_only)) EXECUTE FUNCTION releases_changerequest_marks_change();
+CREATE OR REPLACE FUNCTION catalog_environment_marks_change_project() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO catalog_stalemark (table_name, key)
+    SELECT 'change_project', key FROM (
+        (SELECT OLD.project_id) UNION (SELECT NEW.project_id)
+    ) AS affected (key) WHERE key IS NOT NULL;
+    RETURN NULL;
+END
+$$;
+CREATE OR REPLACE TRIGGER catalog_environment_marks_change_project AFTER INSERT OR DELETE ON catalog_environment
+    FOR EACH ROW EXECUTE FUNCTION catalog_environment_marks_change_project();
+CREATE OR REPLACE TRIGGER catalog_environment_marks_change_project_update AFTER UPDATE ON catalog_environment
+    FOR EACH ROW WHEN (ROW(OLD.project_id, OLD.tier, OLD.created_at, OLD.retired_at) IS DISTINCT FROM ROW(NEW.project_id, NEW.tier, NEW.created_at, NEW.retired_at)) EXECUTE FUNCTION catalog_environment_marks_change_project();
+DROP FUNCTION IF EXISTS releases_contributor_marks_change CASCADE;
+INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('assurance', '0011_drop_unused_triggers', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "catalog_filelist" ("version_id" bigint NOT NULL PRIMARY KEY, "files" jsonb NOT NULL, "digest" varchar(71) NOT NULL, "count" integer NOT NULL CHECK ("count" >= 0));
 ALTER TABLE "catalog_artifactversion" ADD COLUMN "excluded_paths" jsonb DEFAULT '[]'::jsonb NOT NULL;
 ALTER TABLE "catalog_filelist" ADD CONSTRAINT "catalog_filelist_version_id_5364579b_fk_catalog_a" FOREIGN KEY ("version_id") REFERENCES "catalog_artifactversion" ("id") DEFERRABLE INITIALLY DEFERRED;
@@ -2863,7 +2891,7 @@ ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_type_7
 ALTER TABLE "mfa_authenticator" ADD CONSTRAINT "mfa_authenticator_user_id_0c3a50c0_fk_catalog_user_id" FOREIGN KEY ("user_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "mfa_authenticator_user_id_0c3a50c0" ON "mfa_authenticator" ("user_id");
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0001_initial', now()) RETURNING "django_migrations"."id";
-ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2027-01-08 17:42:41.759764+00:00'::timestamptz NOT NULL;
+ALTER TABLE "mfa_authenticator" ADD COLUMN "created_at" timestamp with time zone DEFAULT '2027-01-09 09:56:38.645463+00:00'::timestamptz NOT NULL;
 ALTER TABLE "mfa_authenticator" ALTER COLUMN "created_at" DROP DEFAULT;
 ALTER TABLE "mfa_authenticator" ADD COLUMN "last_used_at" timestamp with time zone NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('mfa', '0002_authenticator_timestamps', now()) RETURNING "django_migrations"."id";
@@ -3072,6 +3100,10 @@ CREATE TABLE "releases_modelcandidate" ("id" bigint NOT NULL PRIMARY KEY GENERAT
 ALTER TABLE "releases_modelcandidate" ADD CONSTRAINT "releases_modelcandid_version_id_faacd2e0_fk_models_re" FOREIGN KEY ("version_id") REFERENCES "models_registry_modelversion" ("id") DEFERRABLE INITIALLY DEFERRED;
 CREATE INDEX "candidates_with_a_task" ON "releases_modelcandidate" ("task_since") WHERE "task_since" IS NOT NULL;
 INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0075_model_sweeps', now()) RETURNING "django_migrations"."id";
+DROP TRIGGER IF EXISTS guard_exemption ON releases_changerequest;
+DROP TRIGGER IF EXISTS guard_activation ON releases_policyactivation;
+DROP FUNCTION IF EXISTS releases_guard_exemption, releases_guard_activation, releases_has_conditions CASCADE;
+INSERT INTO "django_migrations" ("app", "name", "applied") VALUES ('releases', '0076_drop_condition_guards', now()) RETURNING "django_migrations"."id";
 CREATE TABLE "secrets_secretbinding" ("id" bigint NOT NULL PRIMARY KEY GENERATED BY DEFAULT AS IDENTITY, "name" varchar(100) NOT NULL, "source" varchar(20) NOT NULL, "all_projects" boolean NOT NULL, "host" varchar(1000) NOT NULL, "created_at" timestamp with time zone NOT NULL, "revoked_at" timestamp with time zone NULL, "created_by_id" bigint NULL, "project_id" bigint NULL, CONSTRAINT "secret_binding_has_one_scope" CHECK ((NOT "all_projects" OR "project_id" IS NULL)));
 ALTER TABLE "secrets_secretbinding" ADD CONSTRAINT "secrets_secretbinding_created_by_id_346298c7_fk_catalog_user_id" FOREIGN KEY ("created_by_id") REFERENCES "catalog_user" ("id") DEFERRABLE INITIALLY DEFERRED;
 ALTER TABLE "secrets_secretbinding" ADD CONSTRAINT "secrets_secretbinding_project_id_3fbcf859_fk_catalog_project_id" FOREIGN KEY ("project_id") REFERENCES "catalog_project" ("id") DEFERRABLE INITIALLY DEFERRED;

@@ -38,7 +38,7 @@ class BaselinePolicy(models.Model):
     )
     """Set if the baseline ended without a replacement."""
     knows_conditions = models.BooleanField(default=True, db_default=False, editable=False)
-    """False if version 0.5.0 wrote the row. A trigger then rejects a policy that involves `when`."""
+    """Unused. The column stays because 0.6.0 writes it."""
 
     objects = BaselinePolicyQuerySet.as_manager()
 

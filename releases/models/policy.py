@@ -132,7 +132,7 @@ class PolicyActivation(models.Model):
     is_stricter = models.BooleanField(null=True, blank=True)
     """Whether it replaced a policy and weakened nothing. Null until an older activation is compared."""
     knows_conditions = models.BooleanField(default=True, db_default=False, editable=False)
-    """False if version 0.5.0 wrote the row. A trigger then rejects a policy that involves `when`."""
+    """Unused. The column stays because 0.6.0 writes it."""
 
     class Meta:
         ordering = ["-id"]

@@ -124,7 +124,7 @@ def _serialize(reason: Reason) -> dict[str, Any]:
 
 
 def _serialize_risk(risk: Reason) -> dict[str, Any]:
-    """Version 0.5.0 rejects any other key."""
+    """Return an entry of the released ``risks`` column."""
     return {
         "code": risk.code,
         "message": risk.text,

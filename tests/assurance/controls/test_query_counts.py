@@ -87,18 +87,13 @@ def test_old_result_is_not_shown_while_workers_are_stopped(slow_evaluations):
     assert "CC8.1" in get_page()
 
 
-def test_evaluations_cross_a_rolling_upgrade(slow_evaluations):
+def test_evaluation_that_was_stored_without_a_tier_finishes(slow_evaluations):
     pk = enqueue_evaluation()
     parameters = ControlCount.objects.get().parameters
     del parameters["tier"]
-    ControlCount.objects.update(parameters=parameters)  # as 0.4.0 queues it
+    ControlCount.objects.update(parameters=parameters)
     evaluate_controls_task(pk)
-    assert {len(row) for row in ControlCount.objects.get().found} == {4}
-
-    # A 0.4.0 worker would have stored the same rows for the current page.
-    with capture_tasks() as tasks:
-        assert "Evaluating controls" in get_page()
-    assert get_keys(tasks, EVALUATE_TASK) == [pk]
+    assert "CC8.1" in get_page()
 
 
 def test_evaluation_runs_in_one_worker_at_a_time(slow_evaluations):
