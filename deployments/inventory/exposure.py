@@ -44,7 +44,9 @@ def find_problems(project_ids: Collection[int]) -> Problems:
     if stale := {project for project, is_stale, *_ in rows if is_stale}:
         INVENTORY.refresh(stale)
         rows = _load_summaries(list(project_ids), timezone.now())
-    with_problems, unscanned, vulnerabilities = set(), 0, set()
+    with_problems: set[int] = set()
+    vulnerabilities: set[str] = set()
+    unscanned = 0
     for project, _, has_problem, has_gaps, critical in rows:
         if has_problem:
             with_problems.add(project)
@@ -59,8 +61,8 @@ def _load_summaries(project_ids: list[int], now: datetime) -> QuerySet[Environme
     # The summary has an overdue source only after a worker has recorded the gap.
     has_problem = Q(summary__has_problem=True) | Q(target__reported_until__lte=now)
     environments = Environment.objects.in_use().filter(project__in=project_ids).order_by()
-    return environments.values_list(
-        "project", _is_stale(now), has_problem, "summary__has_gaps", "summary__critical"
+    return environments.annotate(is_stale=_is_stale(now), has_problem=has_problem).values_list(
+        "project", "is_stale", "has_problem", "summary__has_gaps", "summary__critical"
     )
 
 
