@@ -4,6 +4,7 @@ from contextlib import nullcontext
 from datetime import timedelta
 
 import pytest
+from django.test import override_settings
 
 from tests.support.fast_migrations import fast_migrations
 from tests.upgrades.released import PREVIOUS, RELEASED
@@ -22,7 +23,11 @@ def stored(request, django_db_setup, django_db_blocker, tmp_path_factory):
 @pytest.fixture(scope="module")
 def migrated(stored):
     upgraded = stored.copy(f"{stored.database}_migrated")
-    with nullcontext() if stored.version == PREVIOUS else fast_migrations():
+    with (
+        # The default is the log of `make run`, beside which this database would count as restored.
+        override_settings(LOG_ROOT=stored.home / "log"),
+        nullcontext() if stored.version == PREVIOUS else fast_migrations(),
+    ):
         upgraded.migrate()
     yield upgraded
     upgraded.drop()
