@@ -4,7 +4,7 @@ import pytest
 from django.core import mail
 
 from models_registry.inventory.actions.save_record import save_inventory_record
-from releases.models import ChangeRequest
+from releases.actions.add_quarantine import add_quarantine
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
 from releases.reasons import Effect
@@ -125,18 +125,10 @@ def test_owner_hears_when_production_blocks_an_automatic_request(make_team):
 
 
 def test_blocker_of_an_automatic_request_names_no_requester(make_team):
-    team = make_team(
-        gates=[
-            {
-                "name": "scan",
-                "evidence": "sarif",
-                "expression": "evidence.critical == 0",
-                "applies_to": {"kinds": ["image"]},
-            }
-        ]
-    )
+    team = make_team()
     team.train(0.9)
     team.pause()
-    request = ChangeRequest.objects.filter(state="blocked").latest("number")
-    [blocker] = get_reasons(request, Effect.BLOCK)
+    request = team.waiting
+    add_quarantine(request.release, reason="It leaks.", by=team.admin)
+    [blocker] = get_reasons(team.refresh(request), Effect.BLOCK)
     assert blocker.who == "an author of the change"

@@ -74,7 +74,7 @@ def test_finding_that_already_runs_is_not_introduced(make_team, deployed, reques
 
 def test_result_about_code_is_called_a_finding(exempt):
     messages = [risk["message"] for risk in exempt.submit(sarif(10)).risks]
-    assert "Critical finding: sql-injection in db.py." in messages
+    assert "Critical finding: sql-injection in db.py:10." in messages
 
 
 @pytest.mark.parametrize("scan", [CRITICAL, sarif(10)])
