@@ -14,6 +14,7 @@ from typing import Any
 
 from catalog.models import ArtifactVersion
 from releases.contents.deployed_versions import DeployedVersion
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.contents.locations import find_relocated
 from releases.contents.version_graph import VersionGraph
 from releases.contents.version_order import VersionOrder, find_version_order
@@ -46,6 +47,17 @@ class VersionChange:
     def replaced(self) -> list[DeployedVersion]:
         """The deployed versions whose digest differs from the requested one."""
         return [deployed for deployed in self.present if deployed.version.digest != self.to.digest]
+
+    @property
+    def relabeled_models(self) -> list[DeployedVersion]:
+        """The deployed models and datasets that have the requested digest, but another commit."""
+        if self.to.artifact.kind not in NON_CUMULATIVE_KINDS:
+            return []
+        return [
+            row
+            for row in self.present
+            if row.version.digest == self.to.digest and row.version.commit != self.to.commit
+        ]
 
     @property
     def changes_content(self) -> bool:
@@ -108,9 +120,10 @@ def build_version_changes(
         if step.changes_content_or_commit
         for pk in {step.deployed_id, *(row.version.pk for row in step.present)}
     )
-    order = find_version_order(
-        graph, [(step.to, row.version) for step in steps for row in step.replaced]
-    )
+    compared = [
+        (step.to, row.version) for step in steps for row in (*step.replaced, *step.relabeled_models)
+    ]
+    order = find_version_order(graph, compared)
     return [replace(step, order=order, graph=graph) for step in steps]
 
 

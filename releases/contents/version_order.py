@@ -58,7 +58,7 @@ def find_version_order(
     searches = []
     for first, second in pairs:
         is_legacy = first.registered_since is None and second.registered_since is None
-        if is_legacy or first.artifact.kind in NON_CUMULATIVE_KINDS:
+        if is_legacy or not _is_ordered_by_commit(first, second):
             continue
         one, other = graph.get_original(first.pk), graph.get_original(second.pk)
         if one.is_claim == other.is_claim and one.commit and other.commit not in {"", one.commit}:
@@ -75,6 +75,11 @@ def find_version_order(
             if any(_contains(graph, node, ancestor.commit) for node in nodes)
         )
     )
+
+
+def _is_ordered_by_commit(first: ArtifactVersion, second: ArtifactVersion) -> bool:
+    """A model does not include an earlier one, but two labels of one model differ only in their commit."""
+    return first.artifact.kind not in NON_CUMULATIVE_KINDS or first.digest == second.digest
 
 
 def _contains(graph: VersionGraph, node: VersionNode, commit: str) -> bool:

@@ -9,7 +9,7 @@ from catalog.models import Environment
 from common.db.compiled_query import compiled_values
 from releases.context.loaders.objections import find_disputable_commits, select_objections
 from releases.context.loaders.other_environments import list_incoming_versions
-from releases.context.loaders.refusals import select_refused_requests
+from releases.context.loaders.refusals import list_script_commits, select_refused_requests
 from releases.history.rollbacks_elsewhere import find_undone_requests, select_disputed_requests
 from releases.models import Comment, CommentKind
 
@@ -33,6 +33,7 @@ def load_disputes(context: "ChangeContext") -> Disputes:
         project_id=context.project.pk,
         number=context.change_request.pk,
         commits=commits,
+        with_scripts=sorted({*commits, *list_script_commits(context)}),
         digests=[version.digest for version in incoming],
         built=[version.commit for version in incoming if version.commit],
         included=commits if incoming else [],
@@ -52,6 +53,7 @@ def _load(
     project_id: int,
     number: int,
     commits: list[str],
+    with_scripts: list[str],
     digests: list[str],
     built: list[str],
     included: list[str],
@@ -67,7 +69,7 @@ def _load(
         .values_list(
             Exists(select_open_comments(number)),
             Exists(select_objections(environment_id, commits)),
-            Exists(select_refused_requests(environment_id, commits)),
+            Exists(select_refused_requests(environment_id, with_scripts)),
             ArraySubquery(elsewhere.order_by().values("environment")),
         )
     )

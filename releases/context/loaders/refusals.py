@@ -99,7 +99,8 @@ def find_builds(
 def _find_in_requests(context: "ChangeContext", commits: Collection[str]) -> Iterator[Refusal]:
     if not context.past.disputes.has_refused_requests:
         return
-    added = dict(_load_refused_requests(context.environment.pk, sorted(commits)))
+    scripts = list_script_commits(context)
+    added = dict(_load_refused_requests(context.environment.pk, sorted({*commits, *scripts})))
     versions = ArtifactVersion.objects.filter(releases__change_requests__in=added)
     rows = context.past.requests.of(versions.select_related("artifact"))
     with_content = {row.number for row in rows if row.was_rejected()}
@@ -108,16 +109,25 @@ def _find_in_requests(context: "ChangeContext", commits: Collection[str]) -> Ite
             continue
         is_rolled_back = row.state != ChangeRequestState.REJECTED
         if is_rolled_back:
-            returning = get_artifact_commits(context, row.version)
+            returning = get_artifact_commits(context, row.version) | scripts
             refused = [pk for pk in (row.version.commit, *added[row.number]) if pk in returning]
         elif row.was_rejected():
             refused = [row.version.commit, *(row.rejected_commits or ())]
         else:  # the request may have had only new commits
             refused = [] if row.number in with_content else list(row.rejected_commits or ())
-        if commit := next((pk for pk in refused if pk in commits), ""):
+        incoming = {*commits, *scripts} if is_rolled_back else commits
+        if commit := next((pk for pk in refused if pk in incoming), ""):
             yield Refusal(
                 row.version, commit, row.state_since, row.number, is_rolled_back=is_rolled_back
             )
+
+
+def list_script_commits(context: "ChangeContext") -> set[str]:
+    """Return the commits that the change adds to the deployment scripts, if no item lists them."""
+    scripts = context.target.scripts
+    if scripts is None or context.restored:
+        return set()
+    return {commit["id"] for commit in scripts.commits}
 
 
 def get_artifact_commits(context: "ChangeContext", version: ArtifactVersion) -> set[str]:

@@ -131,3 +131,19 @@ def find_removed_commits(context: ChangeContext) -> Iterator[Reason]:
             commits=join_first(names, limit=3).rstrip("."),
         )
         yield risk.with_link("#cr-commits", "View commits")
+    yield from _find_older_scripts(context)
+
+
+def _find_older_scripts(context: ChangeContext) -> Iterator[Reason]:
+    """A model has no list of removed commits, although its commit decides which scripts deploy it."""
+    if context.restored:
+        return
+    for step in context.steps:
+        for deployed in step.relabeled_models:
+            is_older = (deployed.version.pk, step.to.pk) in step.order.descents
+            if is_older and step.to.commit == context.target.script_commit:
+                yield Risk.REMOVED_COMMITS(
+                    "This is a downgrade of the deployment scripts: {version} has the same content, "
+                    "and was deployed from a later commit.",
+                    version=deployed.version,
+                )
