@@ -11,7 +11,7 @@ from assurance.rules.approved_before_deployment import REPORT_ONLY_EXCEPTION
 from assurance.rules.check import CHANGE_COLUMNS_SQL, ControlCheck
 from assurance.rules.no_self_approval import VALID_APPROVAL_SQL
 from deployments.models.deployment import HOLDS_KEY, StepType
-from releases.reasons import ApprovalNeed, Blocker
+from releases.context.exposure import UNDECIDED_HOLDS
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
 
@@ -43,11 +43,11 @@ _RESTORES_APPROVED_CONTENT_SQL: Final = f"""c.kind = 'rollback' AND NOT c.report
             AND (st.document #> '{{standard,result}}' = 'true' OR EXISTS (SELECT FROM releases_approval a
                 WHERE a.change_request_id = earlier.number AND {VALID_APPROVAL_SQL.format("a")}))))"""
 
-# Only a failed gate or a risk counts. A freeze, for example, can start after the deployment.
+_HOLD_CODES_SQL: Final = ", ".join(f"'{code}'" for code in UNDECIDED_HOLDS)
 _IGNORES_HOLD_SQL: Final = f"""EXISTS (
     SELECT FROM deployments_deployment d JOIN deployments_deploymentstep s ON s.deployment_id = d.id
     WHERE d.change_request_id = c.number AND s.verb = '{StepType.ATTEST}' AND s.record -> '{HOLDS_KEY}'
-        ?| ARRAY['{Blocker.GATE_FAILED}', '{ApprovalNeed.UNACCEPTED_RISK}', '{ApprovalNeed.SERIOUS_RISK}'])"""
+        ?| ARRAY[{_HOLD_CODES_SQL}])"""
 
 SHARED_CTES: Final = {"production_changes": _PRODUCTION_CHANGES}
 _NEEDS: Final = ("carried", "changes", "standing", *SHARED_CTES)

@@ -83,7 +83,7 @@ def _load_items(context: ChangeContext) -> tuple[_Items, _Items]:
         )
         for step in context.steps
         for row in step.present
-        if row.is_certain
+        if row.is_certain and step.to.artifact_id not in context.exposure.uncleared_artifact_ids
     }
     attach_reports([*requested.values(), *deployed.values()])
     _drop_reports(deployed, {row.pk for row in context.exposure.claims_about_deployed})

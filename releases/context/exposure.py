@@ -1,11 +1,11 @@
 """The severe vulnerabilities of a change request's content, and what the deployed content has too."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime
 from itertools import chain
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
-from django.db.models import Q, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from catalog.models import ArtifactVersion
 from common.db.compiled_query import compiled_query
@@ -14,6 +14,7 @@ from releases.context.fact import FactGroup, fact
 from releases.models import ChangeRequest, Evidence
 from releases.models.evidence import is_about_content
 from releases.models.inventory import Package
+from releases.reasons import ApprovalNeed, Blocker
 from releases.reasons.findings import RiskFinding
 
 if TYPE_CHECKING:
@@ -82,6 +83,19 @@ class VulnerabilityFinder(Protocol):
 RELEASE_VULNERABILITIES: Final = Hook[VulnerabilityFinder]("release vulnerabilities")
 
 
+UNDECIDED_HOLDS: Final = (
+    Blocker.GATE_FAILED,
+    ApprovalNeed.UNACCEPTED_RISK,
+    ApprovalNeed.SERIOUS_RISK,
+)
+"""The reasons to wait that concern the content. A freeze, for example, can start after the deployment."""
+
+
+class _Origin(NamedTuple):
+    release_id: int
+    ignored_hold: bool
+
+
 class ExposureFacts(FactGroup):
     """``ChangeContext.exposure``. Without a scan, an SBOM or a failed report, no rule runs a query."""
 
@@ -128,17 +142,42 @@ class ExposureFacts(FactGroup):
     @fact
     def deployed_release_ids(self) -> dict[int, int]:
         """Artifact ID → the release that deployed it."""
+        return {artifact: row.release_id for artifact, row in self._origins.items()}
+
+    @fact
+    def uncleared_artifact_ids(self) -> set[int]:
+        """The artifacts that were deployed manually despite a failed gate or an unaccepted risk.
+
+        Their findings were not accepted, so they are new in a later build. A rollback is still compared
+        with the deployed versions, so that recovery is not delayed.
+        """
+        if self._change.restored:
+            return set()
+        return {artifact for artifact, row in self._origins.items() if row.ignored_hold}
+
+    @fact
+    def _origins(self) -> dict[int, _Origin]:
+        """Artifact ID → how it was deployed."""
         numbers = {
             row.version.artifact_id: row.number for row in self._change.deployed if row.is_certain
         }
-        requests = ChangeRequest.objects.filter(pk__in=numbers.values())
-        releases = dict(requests.values_list("pk", "release"))
-        return {artifact: releases[number] for artifact, number in numbers.items()}
+        origins = _load_origins(numbers.values())
+        return {artifact: origins[number] for artifact, number in numbers.items()}
 
     @fact
     def deployed_reports(self) -> list[Evidence]:
         """The reports that show what already runs. A claim by someone involved does not."""
-        return [row for row in self._deployed_reports if row not in self.claims_about_deployed]
+        return [
+            row
+            for row in self._deployed_reports
+            if row not in self.claims_about_deployed and not self._is_about_uncleared(row)
+        ]
+
+    def _is_about_uncleared(self, report: Evidence) -> bool:
+        if version := report.artifact_version:
+            return version.artifact_id in self.uncleared_artifact_ids
+        releases = {self.deployed_release_ids[pk] for pk in self.uncleared_artifact_ids}
+        return report.release_id in releases
 
     @fact
     def claims_about_deployed(self) -> set[Evidence]:
@@ -173,6 +212,14 @@ class ExposureFacts(FactGroup):
     def _deployed_reports(self) -> list[Evidence]:
         versions = [row.version.pk for row in self._change.deployed if row.is_certain]
         return _load_reports(versions, list(self.deployed_release_ids.values())) if versions else []
+
+
+def _load_origins(numbers: Iterable[int]) -> dict[int, _Origin]:
+    held = ChangeRequest.objects.filter(
+        pk=OuterRef("pk"), deployments__steps__record__holds__has_any_keys=UNDECIDED_HOLDS
+    )
+    rows = ChangeRequest.objects.filter(pk__in=numbers).values_list("pk", "release", Exists(held))
+    return {number: _Origin(release_id, ignored_hold) for number, release_id, ignored_hold in rows}
 
 
 def _get_current(report: Evidence, by_id: dict[int, Evidence]) -> Evidence:

@@ -171,3 +171,18 @@ def test_record_keeps_who_accepted_a_risk_after_the_approval_has_become_invalid(
     team.upload(team.version, name="integration")
     assert team.refresh(team.refresh(request)).held_by
     assert finish(team, request, "failed").count("Seen and accepted") == 1
+
+
+@pytest.mark.parametrize("is_accepted", [False, True])
+def test_finding_that_was_deployed_without_clearance_is_new_in_the_next_release(team, is_accepted):
+    request = start(team)
+    team.report(trivy(LOG4SHELL))
+    team.refresh(request)
+    if is_accepted:
+        team.review(request, team.ann)
+    finish(team, request, exceptions=[] if is_accepted else ["not_approved"])
+
+    risks = team.get(team.submit(trivy(LOG4SHELL)))["risks"]
+
+    [message] = (row["message"] for row in risks if row["message"].startswith("Critical"))
+    assert ("already deployed" in message) == is_accepted
