@@ -68,6 +68,8 @@ class UnknownDeploymentState:
     display_names: tuple[str, ...] = ()
     is_running: bool = False
     ended_at: datetime | None = None
+    is_rollback: bool = False
+    """Whether it was to undo another request."""
     can_roll_back: bool = True
     """False if none of the artifacts has an earlier version."""
     digests: frozenset[str] = frozenset()
@@ -115,8 +117,15 @@ class DeployedState:
         return {version.artifact: version for version in self.applied}
 
     @property
+    def has_failed_rollback(self) -> bool:
+        """Whether the last attempt was a rollback, so that the latest release may be the faulty one."""
+        return bool(self.doubts) and self.doubts[0].is_rollback
+
+    @property
     def can_redeploy(self) -> bool:
         """Whether an artifact is uncertain that deploying the latest release again would restore."""
+        if self.has_failed_rollback:
+            return False
         latest = {run.artifact for run in self.applied if run.number == self.number}
         return any(latest.intersection(doubt.artifacts) for doubt in self.doubts)
 

@@ -54,7 +54,7 @@ LEFT JOIN LATERAL (
         cr.report_only, steps.by_job IS TRUE AND NOT EXISTS (
             SELECT FROM releases_environmentstate WHERE environment_id = env.id AND outcome = ''
                 AND cause = 'unregistered' AND id > s.id AND id < bound.id
-        )
+        ), coalesce(cr.undoes_id, cr.takes_back_id)
     FROM (
         SELECT * FROM releases_stateitem WHERE environment_id = env.id AND ended_by_id IS NULL
         UNION ALL
@@ -119,6 +119,7 @@ class _Item(NamedTuple):
     registry_name: str
     report_only: bool
     was_verified_by_job: bool
+    undoes: int | None
 
     @property
     def digests(self) -> tuple[str, ...]:
@@ -222,6 +223,7 @@ def _group_attempts(
             display_names=tuple(item.registry_name or item.artifact for item in own),
             is_running=own[0].outcome == AttemptOutcome.RUNNING,
             ended_at=own[0].finished_at,
+            is_rollback=own[0].undoes is not None,
             can_roll_back=any(item.artifact in deployed for item in own),
             digests=frozenset(digest for item in own for digest in item.digests),
         )

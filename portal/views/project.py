@@ -237,6 +237,9 @@ class OverviewPage(ProjectPage):
             if state.can_redeploy:
                 card.action_url += "&kind=rollback"
                 card.action_label = f"Redeploy {state.release}"
+            elif state.has_failed_rollback:
+                card.action_url = get_rollback_url(environment)
+                card.action_label = "Roll back"
             elif state.doubts:
                 card.action_url = get_rollback_url(environment, f"CR-{state.number}")
                 card.action_label = "Roll back"
