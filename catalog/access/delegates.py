@@ -86,6 +86,13 @@ def sync_delegations(project: Project) -> int:
     return len(due)
 
 
+def end_orphaned_delegations(*projects: Project) -> None:
+    """End the delegations of roles that were just removed, including those of their delegates."""
+    for project in projects:
+        while _end_delegations(project):
+            sync_grants(project)
+
+
 def _start_delegations(project: Project) -> list[Membership]:
     started = []
     for delegation in find_delegations_to_start().filter(stands_for__project=project):

@@ -4,6 +4,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
+from catalog.access.delegates import end_orphaned_delegations
 from catalog.access.membership_events import build_membership_facts, build_private_member_fields
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_row
@@ -40,4 +41,5 @@ def end_membership(membership: Membership, *, by: User) -> Membership:
         private=build_private_member_fields(membership),
         **build_membership_facts(membership),
     )
+    end_orphaned_delegations(project)
     return membership

@@ -5,6 +5,7 @@ from django.db import transaction
 from audit.recording.data_subjects import personal_name
 from audit.recording.record import record
 from catalog.access.affected_projects import get_team_project_ids
+from catalog.access.delegates import end_orphaned_delegations
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_projects, lock_row
 from catalog.errors import InvalidState, NotFound
@@ -37,7 +38,9 @@ def remove_team_member(team: Team, person: User, *, by: User) -> Team:
         require_not_synced(team, person)
         event = CatalogEvent.TEAM_MEMBER_REMOVED
         team.members.remove(person)
-        sync_grants(*lock_projects(get_team_project_ids(team)))
+        projects = lock_projects(get_team_project_ids(team))
+        sync_grants(*projects)
+        end_orphaned_delegations(*projects)
     record(
         event,
         subject=team,

@@ -12,6 +12,7 @@ from django.db.models import Q, QuerySet
 
 from audit.recording.data_subjects import personal_name
 from audit.recording.record import record
+from catalog.access.delegates import end_orphaned_delegations
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_projects
 from catalog.grants import sync_grants
@@ -69,7 +70,9 @@ def sync_team_members(user_ids: Collection[int], *, by: User) -> None:
                     event, subject=team, by=by, private=private, account=user.pseudonym, synced=True
                 )
     roles = Membership.objects.filter(team__in=teams, ended_at=None)
-    sync_grants(*lock_projects(roles.values_list("project_id", flat=True)))
+    projects = lock_projects(roles.values_list("project_id", flat=True))
+    sync_grants(*projects)
+    end_orphaned_delegations(*projects)
 
 
 def _get_pairs(rows: QuerySet[Any]) -> set[TeamAndUser]:

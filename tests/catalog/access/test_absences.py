@@ -72,7 +72,7 @@ def test_delegated_role_has_same_scope_and_ends_with_original(payments, staging)
     assert has_permission(vera, Permission.APPROVE_CHANGE, staging)
     assert not has_permission(vera, Permission.APPROVE_CHANGE, production)
     end_membership(get_membership("sofia", payments), by=factories.admin())
-    assert sync_all_delegations() == 1
+    assert sync_all_delegations() == 0
     assert not has_permission(vera, Permission.APPROVE_CHANGE, staging)
 
 

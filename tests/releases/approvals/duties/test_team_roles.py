@@ -10,6 +10,7 @@ from catalog.actions.add_team_member import add_team_member
 from catalog.actions.assign_delegate import assign_delegate
 from catalog.actions.create_absence import create_absence
 from catalog.actions.create_team import create_team
+from catalog.actions.end_membership import end_membership
 from catalog.actions.grant_membership import grant_membership
 from catalog.actions.remove_team_member import remove_team_member
 from catalog.actions.retire_team import retire_team
@@ -102,8 +103,14 @@ def test_delegation_ends_when_the_absent_user_leaves_the_team(scene, membership,
     remove_team_member(membership.team, frank, by=scene.admin)
 
     assert refresh(request).approvals.get().voided_at
-    assert sync_all_delegations() == 1
     assert not has_permission(vera, Permission.APPROVE_CHANGE, request.environment)
+    assert sync_all_delegations() == 0
+
+
+def test_delegation_ends_at_once_with_the_teams_role(scene, membership, frank, vera):
+    assign_delegate(start_absence(frank), membership, person=vera, by=scene.admin)
+    end_membership(membership, by=scene.admin)
+    assert not has_permission(vera, Permission.APPROVE_CHANGE, scene.staging)
 
 
 @pytest.mark.parametrize(("has_left", "started"), [(False, 1), (True, 0)])
