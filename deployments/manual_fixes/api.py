@@ -56,6 +56,9 @@ class ManualFixSerializer(serializers.Serializer[Any]):
     incident = serializers.CharField()
     fixed_at = serializers.DateTimeField()
     finding = serializers.IntegerField(source="finding_id")
+    resolution = serializers.CharField(
+        help_text="Why the fix is not shown as running. Empty while its finding is unresolved."
+    )
     recorded_by = serializers.CharField(source="recorded_by.username")
     recorded_at = serializers.DateTimeField()
     review_due_at = serializers.DateTimeField()
@@ -77,7 +80,7 @@ class ManualFixViewSet(BaseViewSet):
     def list(self, request: Request, slug: str, name: str) -> Response:
         """Returns the most recently recorded first."""
         fixes = self.get_environment(slug, name).manual_fixes
-        rows = fixes.select_related("artifact", "recorded_by", "reviewed_by")
+        rows = fixes.select_related("artifact", "finding", "recorded_by", "reviewed_by")
         return self.list_response(rows, ManualFixSerializer)
 
     @Post("Record a manual fix", body=NewManualFixSerializer, status=HTTPStatus.CREATED)

@@ -1,6 +1,7 @@
 """The finding through which pages and reports show a manual fix. The caller has locked the environment."""
 
 from datetime import datetime
+from typing import Final
 
 from django.db.models import QuerySet
 
@@ -14,6 +15,11 @@ from deployments.models import Target
 from deployments.observation.location import get_watched_location
 from models_registry.models import Finding, Severity
 
+_NOT_OBSERVED: Final = (
+    "Gatehouse watches this environment, and had not observed a change that this fix explains. It shows "
+    "what the cluster runs instead, and reports any difference as drift."
+)
+
 
 def find_or_open_finding(fix: ManualFix) -> Finding:
     """Return the finding for a new fix. What Gatehouse observes itself takes precedence over the report."""
@@ -25,8 +31,7 @@ def find_or_open_finding(fix: ManualFix) -> Finding:
     if finding := observed.filter(manual_fix=None).exclude(facts__has_key=LEFT_BY).first():
         return finding
     if get_watched_location(Target.objects.filter(environment=fix.environment).first()):
-        reason = "The environment is watched, so any remaining difference is reported as drift."
-        return _open_resolved(fix, fix.recorded_at, reason)
+        return _open_resolved(fix, fix.recorded_at, _NOT_OBSERVED)
     return _open(fix, place=fix.artifact.name)
 
 

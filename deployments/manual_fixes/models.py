@@ -11,7 +11,7 @@ from django.utils import timezone
 from catalog.models import Artifact, Environment
 from catalog.models.artifact import DIGEST
 from deployments.models import Deployment
-from models_registry.models import Finding
+from models_registry.models import Finding, FindingState
 from releases.models.review import ReviewOutcome
 
 MAX_TEXT_LENGTH = 4000
@@ -63,6 +63,11 @@ class ManualFix(models.Model):
             f"{self.artifact.display_name} was changed{f' to {content}' if content else ''} outside "
             f"Gatehouse at {self.fixed_at.astimezone(UTC):%Y-%m-%d %H:%M} UTC (self-reported)."
         )
+
+    @property
+    def resolution(self) -> str:
+        """Why the fix is not shown as running; empty while it is."""
+        return self.finding.comment if self.finding.state == FindingState.SETTLED else ""
 
     @property
     def is_review_overdue(self) -> bool:

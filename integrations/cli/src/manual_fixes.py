@@ -34,6 +34,8 @@ def handle_record_fix(client: ApiClient, args: argparse.Namespace) -> int:
     url = f"{client.url}/{path}{fix['id']}/"
     client.console.result = {**fix, "url": url}
     client.console.info(f"Recorded: {fix['description']}")
+    if fix.get("resolution"):
+        client.console.warn(fix["resolution"])
     client.console.info(url if fix["reviewed_at"] else f"Another person must review it: {url}")
     return EXIT_SUCCESS
 

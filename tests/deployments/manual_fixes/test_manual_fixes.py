@@ -19,6 +19,7 @@ from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
 from deployments.manual_fixes.erasure import erase
 from deployments.manual_fixes.models import ManualFix
 from releases.actions.withdraw import withdraw
+from releases.history.rollback_links import get_rollback_url
 from releases.models.environment_state import EnvironmentState, StateItem
 from tests import factories
 from tests.assurance.change_report.report import read_rows, run_check, summarize
@@ -219,3 +220,24 @@ def test_fix_that_was_replaced_before_its_report_is_only_history(team):
     assert [len(list_fixes_at(team, at)) for at in (first, between, second)] == [1, 0, 1]
     record(team, version="fourth")
     assert list_running_fixes(team) == ["fourth"]
+
+
+def test_failed_rollback_does_not_offer_the_release_that_it_was_to_undo(team, client):
+    rollback = roll_back(team.staging, reason="Errors.", by=team.tom)
+    submit_manual_result(run(rollback).pk, result="failed", comment="Hook.", by=team.priya)
+    client.force_login(team.tom)
+
+    for url in (PAGE, "/projects/payments/"):
+        page = client.get(url).text
+        assert ("Unknown state" in page, "Redeploy " in page) == (True, False)
+    assert f'href="{get_rollback_url(team.staging)}"' in page
+
+
+def test_response_says_that_the_watched_cluster_showed_no_change(team):
+    team.set_executor(
+        "manual", cluster=team.cluster("https://cluster.example.com"), namespace="payments"
+    )
+
+    fix = post(team.tom, reason="Checkout failed.", version="9.9").json()
+
+    assert "had not observed a change" in fix["resolution"]
