@@ -13,6 +13,7 @@ from catalog.models import TokenScope as Scope
 from catalog.permissions import Permission, require_permission
 from deployments.live_state.rollback import find_repeated_rollback, roll_back
 from deployments.live_state.rollback_everywhere import find_incomplete_rollback, roll_back_elsewhere
+from deployments.live_state.rollback_warnings import list_rollback_warnings
 from releases.actions.unpin import MAX_REASON_LENGTH, unpin_environment
 from releases.api.change_request_queries import fetch_change_request_json
 from releases.api.change_request_serializers import ChangeRequestSerializer
@@ -51,6 +52,10 @@ class OtherRollbackSerializer(StrictSerializer):
 class SubmittedRollbackSerializer(ChangeRequestSerializer):
     """A new rollback request."""
 
+    warnings = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="The Helm values that it restores, and the database migrations that it does not undo.",
+    )
     elsewhere = OtherRollbackSerializer(
         many=True, required=False, help_text="Only with `everywhere`."
     )
@@ -99,6 +104,7 @@ class RollbackViewSet(BaseViewSet):
                 raise
             rollback = repeated
         body = orjson.loads(fetch_change_request_json(rollback.number, caller=self.caller))
+        body["warnings"] = list_rollback_warnings(rollback)
         if is_everywhere:
             results = roll_back_elsewhere(rollback, reason=reason, by=self.caller)
             body["elsewhere"] = [result._asdict() for result in results]

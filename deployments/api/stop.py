@@ -11,6 +11,7 @@ from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
 from deployments.actions.stop_deployment import MAX_REASON_LENGTH
 from deployments.lifecycle.stopping import describe_stop
+from deployments.live_state.rollback_warnings import list_rollback_warnings
 from deployments.runner.stop import stop_and_restore
 from releases.api.change_request_queries import fetch_change_request_json
 from releases.api.change_request_serializers import ChangeRequestSerializer
@@ -39,6 +40,10 @@ class StopResultSerializer(StrictSerializer):
     messages = serializers.ListField(
         child=serializers.CharField(),
         help_text="What happens next, what Gatehouse cannot stop, and who can.",
+    )
+    warnings = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="The Helm values that the rollback restores, and the migrations that it does not undo.",
     )
 
 
@@ -75,5 +80,6 @@ class StopView(BaseApiView):
             "rollback": stop.rollback_id,
             "rollback_error": stop.rollback_error,
             "messages": describe_stop(stop),
+            "warnings": list_rollback_warnings(stop.rollback) if stop.rollback else [],
         }
         return Response(body)

@@ -15,7 +15,7 @@ from releases.history.restorations import Restoration
 from releases.history.rollback_planner import plan_rollback
 from releases.history.rollback_plans import RollbackPlan, is_state_quarantined
 from releases.history.stored_changes import DeployedItem
-from releases.history.timeline import VALUES, State
+from releases.history.timeline import State
 from releases.models import AttemptOutcome
 from releases.policy.baselines.effective import EffectivePolicy
 from releases.policy.guarded_paths import find_rollback_warnings
@@ -169,7 +169,7 @@ def _describe_item(plan: RollbackPlan, current: DeployedItem, possible: Deployed
 def _describe_settings(plan: RollbackPlan, executor: str) -> Iterator[tuple[str, str]]:
     attempts = [row for row in plan.history.open_attempts if row.outcome != AttemptOutcome.RESTORED]
     after = plan.state.after
-    if VALUES in plan.changed or any(row.values != after.values for row in attempts):
+    if plan.changes_values:
         yield "Helm values", f"return to those of {after.label}"
     items = plan.items.values()
     is_built = any(item.commit == plan.commit for item in items)

@@ -3125,6 +3125,8 @@ def handle_record_fix(client: ApiClient, args: argparse.Namespace) -> int:
     url = f"{client.url}/{path}{fix['id']}/"
     client.console.result = {**fix, "url": url}
     client.console.info(f"Recorded: {fix['description']}")
+    if fix.get("resolution"):
+        client.console.warn(fix["resolution"])
     client.console.info(url if fix["reviewed_at"] else f"Another person must review it: {url}")
     return EXIT_SUCCESS
 
@@ -4809,6 +4811,8 @@ def print_rollback(client: ApiClient, created: dict[str, Any], args: argparse.Na
             )
         elif risk["code"] in ROLLBACK_WARNINGS and risk["severity"] == "warning":
             client.console.item(risk["message"])
+    for warning in created.get("warnings", ()):
+        client.console.warn(warning)
     print_warnings(client, created)
 
 
@@ -4882,6 +4886,8 @@ def handle_stop(client: ApiClient, args: argparse.Namespace) -> int:
     client.console.info(f"CR-{number} {'is being stopped' if is_running else 'has ended'}.")
     for message in stopped["stop"]["messages"]:
         client.console.item(message)
+    for warning in stopped["stop"].get("warnings", ()):
+        client.console.warn(warning)
     if rollback := stopped["stop"]["rollback"]:
         print_warnings(client, client.get(f"change-requests/{rollback}/"))
     return EXIT_FAILURE if stopped["stop"]["rollback_error"] else EXIT_SUCCESS

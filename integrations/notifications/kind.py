@@ -6,7 +6,6 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, ClassVar, Final
 
-from catalog.errors import DomainError
 from catalog.models import (
     EnvironmentUserObjectPermission,
     ProjectUserObjectPermission,
@@ -14,15 +13,12 @@ from catalog.models import (
     UserKind,
 )
 from catalog.permissions import Permission
-from deployments.live_state.crossed_migrations import find_crossed_migrations
-from deployments.live_state.rollback import plan_named_rollback
+from deployments.live_state.rollback_warnings import list_crossed_migrations
 from integrations.notifications.message import EventContext, Message
 from integrations.outbound.text import build_absolute_url, to_single_line, truncate_text
 from models_registry.models.finding import VULNERABILITY_KIND
 from releases.changes.list_rows import get_change_request_url
 from releases.evaluation.gate_summary import summarize_gates
-from releases.history import DeploymentHistory
-from releases.history.restorations import find_restored_request
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect, Reason
 from releases.reasons.explanation import describe_reasons, get_reason_urls
@@ -244,21 +240,9 @@ def _list_review_facts(request: ChangeRequest) -> Iterator[tuple[str, str]]:
         yield label, " ".join([text, *get_reason_urls(risk)])
     if others := risks[MAX_RISKS:]:
         yield _summarize_other_risks(others)
-    for warning in _list_crossed_migrations(request):
+    for warning in list_crossed_migrations(request):
         yield "Migrations", warning
     yield "Gates", summarize_gates(request.gate_results.all())
-
-
-def _list_crossed_migrations(request: ChangeRequest) -> list[str]:
-    restored = find_restored_request(request) if request.kind == ChangeKind.ROLLBACK else None
-    if restored is None:
-        return []
-    history = DeploymentHistory.load(request.environment_id, before=request.pk)
-    try:
-        plan = plan_named_rollback(history, restored.label)
-    except DomainError:  # the state can no longer be restored
-        return []
-    return list(find_crossed_migrations(plan))
 
 
 def _summarize_other_risks(risks: Sequence[Reason]) -> tuple[str, str]:

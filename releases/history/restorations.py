@@ -12,7 +12,7 @@ from models_registry.models import Finding
 from models_registry.models.finding import VULNERABILITY_KIND
 from releases.history.stored_changes import DeployedChange, DeployedItem
 from releases.history.timeline import SETTINGS, VALUES, DeploymentHistory, Revision, State
-from releases.models import ChangeRequest
+from releases.models import AttemptOutcome, ChangeRequest
 from releases.quarantine.lookup import load_release_versions
 
 
@@ -66,6 +66,14 @@ class Restoration:
     @cached_property
     def undone(self) -> list[Revision]:
         return self.history.get_newer_revisions(self.state, self.parts)
+
+    @property
+    def changes_values(self) -> bool:
+        """Whether other Helm values are deployed, or may be after an unsuccessful attempt."""
+        return VALUES in self.changed or any(
+            row.outcome != AttemptOutcome.RESTORED and row.values != self.state.after.values
+            for row in self.history.open_attempts
+        )
 
     @property
     def changes_commit(self) -> bool:

@@ -10,6 +10,7 @@ from releases.contents.values import effective_values, parse_values
 from releases.models import ChangeRequest, Pin
 from tests import factories
 from tests.deployments.rendering.shop import ONE_APPROVAL, TEMPLATE
+from tests.support.api_clients import create_api_client
 
 
 def rolled_back(shop, **options):
@@ -43,6 +44,14 @@ def test_rollback_restores_values_of_earlier_release(shop):
         first.helm_values,
         2,
     )
+
+
+def test_rollback_api_says_that_the_values_return(shop):
+    first = shop.deploy(values={"replicas": 2})
+    shop.deploy(values={"replicas": 7})
+    url = "/api/v1/projects/payments/environments/staging/rollback/"
+    response = create_api_client(factories.admin()).post(url, {"reason": "Slow."}, format="json")
+    assert response.json()["warnings"] == [f"The Helm values return to those of {first.label}."]
 
 
 def test_standard_change_cannot_change_values(shop, client):

@@ -109,6 +109,17 @@ def test_rollback_says_how_to_undo_only_a_manual_fix(pipeline):
     assert pipeline.read_server() == ["second", "workers=2"]
 
 
+def test_rollback_names_crossed_migrations(pipeline):
+    (pipeline.project.checkout / "migrations").mkdir()
+    pipeline.project.write("DROP TABLE orders;", "migrations/0002.sql")
+    git(pipeline.project.checkout, "add", "migrations")
+    pipeline.ship("1.1", source="second", settings="workers=2")
+
+    result = pipeline.project.run("rollback", "production", "--reason", "Errors.")
+
+    assert "It crosses migrations: migrations/0002.sql." in result.stderr
+
+
 def test_rollback_job_gets_the_restored_version(pipeline):
     pipeline.ship("1.1", source="second", settings="workers=2")
     pipeline.roll_back()

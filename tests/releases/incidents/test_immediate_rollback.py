@@ -18,6 +18,7 @@ from releases.protection.policy_strictness import is_at_least_as_strict
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sarif, sbom, trivy
 from tests.releases.incidents.team import SMALL_TEAM, WITH_APPROVER, get_codes
 from tests.releases.risks.acceptance.team import MALWARE
+from tests.support.api_clients import create_api_client
 
 PRESETS = ["small-team", "continuous-delivery", "model-and-service"]
 
@@ -187,6 +188,14 @@ def test_baseline_does_not_exempt_from_the_projects_rules(make_team):
 def test_dialog_names_crossed_migrations(team):
     team.ship(team.request(team.build("ben", changed_paths=["orders/migrations/0002_drop.py"])))
     assert "It crosses migrations: orders/migrations/0002_drop.py." in team.open_dialog(team.ben)[0]
+
+
+def test_api_names_crossed_migrations(team):
+    team.ship(team.request(team.build("ben", changed_paths=["orders/migrations/0002_drop.py"])))
+    url = "/api/v1/projects/orders/environments/production/rollback/"
+    response = create_api_client(team.ben).post(url, {"reason": "Errors."}, format="json")
+    [warning] = response.json()["warnings"]
+    assert warning.startswith("It crosses migrations: orders/migrations/0002_drop.py.")
 
 
 @pytest.mark.parametrize("is_lost", [False, True])
