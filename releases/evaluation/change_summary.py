@@ -10,7 +10,7 @@ from catalog.artifacts.author_statements import get_declarers
 from catalog.artifacts.authors import is_vouched_name, mark_as_vouched
 from catalog.models import ArtifactKind, ArtifactVersion
 from common.ticket_keys import find_ticket_keys
-from releases.contents.author_credits import SCRIPTS, is_mlflow_user
+from releases.contents.author_credits import SCRIPTS, AuthorCredit, is_mlflow_user
 from releases.contents.parties import Origin, StoredAuthor
 from releases.contents.stored_summary import AuthorSource, StoredSummary
 from releases.context.change import ChangeContext
@@ -60,7 +60,7 @@ def summarize_change(evaluation: ChangeRequestEvaluation) -> dict[str, Any]:
         mergers=sorted({user.pk for user in provider.mergers}),
         author_source=_get_author_source(context),
         has_unvouched_model=any(
-            is_mlflow_user(row.author) and not is_vouched_name(row.author)
+            _is_registry_name(context, row) and not is_vouched_name(row.author)
             for row in context.history.credits
         ),
         awaits_provider=_awaits_provider(context),
@@ -117,7 +117,7 @@ def _get_author_source(context: ChangeContext) -> str:
     if not provider.rests_on_addresses:
         return AuthorSource.PROVIDER
     has_commit_authors = any(
-        isinstance(credit.author, Mapping) and not is_mlflow_user(credit.author)
+        isinstance(credit.author, Mapping) and not _is_registry_name(context, credit)
         for credit in context.history.credits
     )
     return AuthorSource.ADDRESSES if has_commit_authors else ""
@@ -198,3 +198,16 @@ def _get_subjects(evaluation: ChangeRequestEvaluation) -> Sequence[ArtifactVersi
         row for row in evaluation.context.steps if row.to.artifact.kind not in SUPPORTING_KINDS
     ]
     return [step.to for step in steps or evaluation.context.steps if step.changes_content]
+
+
+def _is_registry_name(context: ChangeContext, credit: AuthorCredit) -> bool:
+    """A registry's username can be an email address, which is then stored like a commit's."""
+    if is_mlflow_user(credit.author):
+        return True
+    if not (credit.was_trained and isinstance(credit.author, Mapping)):
+        return False
+    records = context.models.records
+    return any(
+        credit.author.get("email") in {row.trained_by, row.run_started_by, row.registered_by}
+        for row in filter(None, map(records.get, credit.version_ids))
+    )

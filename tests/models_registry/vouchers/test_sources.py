@@ -37,11 +37,13 @@ def test_user_who_pushed_the_training_code_is_an_author(anna, fake_api):
     assert retrain() == {"mei"}
 
 
-def test_record_says_when_independence_rests_on_a_name_in_the_registry(anna):
+@pytest.mark.parametrize("name", ["mei", "mei@example.com"])
+def test_record_says_when_independence_rests_on_a_name_in_the_registry(anna, name):
     team = TrainingTeam(anna)
 
-    team.ship(team.request(team.train("mei").artifact_version, by=team.ann))
+    team.ship(team.request(team.train(name).artifact_version, by=team.ann))
 
     [row] = read_rows()
     assert (row.independent, len(row.approvers)) == ("yes", 1)
     assert "rests on the trainer's name" in " ".join(row.notes)
+    assert "commit addresses" not in " ".join(row.notes)
