@@ -6,6 +6,7 @@ from typing import Any
 from releases.approvals.members import Approver
 from releases.evaluation.result import ChangeRequestEvaluation
 from releases.policy.quorum import QuorumRule
+from releases.policy.review import ReviewProgress
 from releases.rules.approvals.explanations import get_exclusions
 
 
@@ -89,7 +90,9 @@ def _serialize_second_person(
     endorsers |= review.endorsers & evaluation.unaccepted.needed_people
     endorsed = review.get_endorsements()[rule.name]
     groups = {
-        "unreviewed_authors": [pk for pk in unreviewed if pk in people],
+        "unreviewed_authors": [
+            pk for pk in unreviewed if pk in people and _may_review(review, rule, pk)
+        ],
         "can_confirm": [pk for pk in holders if pk in endorsers],
         "confirmed_by": [pk for pk in holders if pk in endorsed],
         "can_complete": [pk for pk in waiting if review.with_reviewers({pk}).quorum.met],
@@ -101,6 +104,11 @@ def _serialize_second_person(
         "accepts_any_approver": review.accepts_substitutes(rule),
         **{name: [_serialize_user(people[pk]) for pk in ids] for name, ids in groups.items()},
     }
+
+
+def _may_review(review: ReviewProgress, rule: QuorumRule[int], author: int) -> bool:
+    """Return whether the author or one of their delegates is a candidate for the rule."""
+    return not review.authors[author].isdisjoint(review.get_candidates(rule))
 
 
 def _serialize_absence(evaluation: ChangeRequestEvaluation, person: int) -> dict[str, str]:

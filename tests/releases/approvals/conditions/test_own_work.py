@@ -48,10 +48,16 @@ def assert_independent(team, request):
     assert (result["independent"], result["is_self_approved"]) == ("yes", False)
 
 
+def test_rule_does_not_name_an_author_who_is_not_its_member(team):
+    request = team.request(migrate(team, "ben"))
+    assert get_names(request, "database", "unreviewed_authors") == []
+
+
 @pytest.mark.parametrize("kind", ["promotion", "emergency"])
 def test_only_member_approves_their_own_part_with_one_more_person(team, kind):
     request = team.request(migrate(team), kind=kind, reason="An outage.")
     assert {team.otto.pk, team.ann.pk, team.rita.pk} <= set(request.waiting_for)
+    assert get_names(request, "database", "unreviewed_authors") == ["otto"]
     assert "any other approver can be the additional person" in team.read(request, team.rita)
     assert f"/change-requests/{request.label}/" in team.browser(team.rita).get("/").text
     assert team.approve(request, team.otto, team.ann) == WAITING
