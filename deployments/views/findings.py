@@ -99,11 +99,11 @@ class FindingPage(Page):
         may_deploy = is_unresolved and permissions.has(Permission.DEPLOY, environment.pk)
         can_restore = kind is not None and kind.can_restore and finding.facts.get("approved") != ""
         may_restore = may_submit and can_restore
+        is_open_vulnerability = is_unresolved and finding.kind == VULNERABILITY_KIND
         return {
             "vulnerability": describe_vulnerability(finding),
-            "unchecked": describe_unchecked_artifacts(finding)
-            if is_unresolved and finding.kind == VULNERABILITY_KIND
-            else [],
+            "unchecked": describe_unchecked_artifacts(finding) if is_open_vulnerability else [],
+            "says_unconfirmed": is_open_vulnerability and "successors" in finding.facts,
             "comparison": compare_versions(finding),
             **(
                 self._describe_approvals(environment, may_restore=may_restore) if may_submit else {}
