@@ -5,7 +5,9 @@ from typing import Final
 
 from releases.reasons.reason import Reason
 
-EARLIER_RESULTS_NOTE: Final = "The gates below show their results from before the deployment."
+EARLIER_RESULTS_NOTE: Final = (
+    "The gates and approvals below are shown as they were before the deployment."
+)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -56,6 +56,12 @@ def test_lost_approvals_name_what_changed_after_the_start(team):
     assert "changed after its deployment had started" in reason.message
 
 
+def test_page_says_that_lost_approvals_are_listed_as_they_were(team):
+    request = start(team)
+    end_membership(team.project.memberships.get(user=team.ben), by=team.admin)
+    assert "approvals below are shown as they were" in team.read(team.refresh(request), team.ann)
+
+
 @pytest.mark.reasons("evaluating")
 def test_unlocked_request_waits_for_its_evaluation(team):
     lock_environment(team.production, reason="Maintenance.", by=team.ann)
