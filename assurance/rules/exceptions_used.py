@@ -30,7 +30,7 @@ SELECT number, c.at,
     CASE WHEN is_redeployment THEN 'redeployment' WHEN c.kind = 'rollback' THEN 'rollback' ELSE 'import' END,
     CASE WHEN cr.takes_back_id IS NOT NULL THEN 'Automatic rollback of CR-' || cr.takes_back_id || '.'
         WHEN is_redeployment THEN 'Redeployment of the approved versions, after drift or a failure.'
-        WHEN c.kind = 'rollback' THEN 'Rollback to an earlier release.'
+        WHEN c.kind = 'rollback' THEN 'Rollback to a state that was deployed before.'
         ELSE 'Import of content that was already running.' END, NULL, NULL
 FROM audited_changes c JOIN releases_changerequest cr USING (number),
     LATERAL (SELECT cr.restores_id IS NOT NULL AND cr.undoes_id IS NULL AND cr.takes_back_id IS NULL

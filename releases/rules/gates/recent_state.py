@@ -39,9 +39,8 @@ def exempt_recent_state(
             advice = f"Waiver {waiver.pk} was revoked. Request a new one, or choose another state."
             return finding._replace(outcome=replace(finding.outcome, satisfied_by=advice))
         if waiver and covers_finding(context, waiver, failure):
-            return _warn(
-                finding, failure, f"Waiver {waiver.pk} covered this, but not for this request."
-            )
+            note = f"Waiver {waiver.pk} allowed this earlier, so it does not block this rollback."
+            return _warn(finding, failure, note)
         if key in only_vulnerable:
             return _warn(finding, failure, "Vulnerabilities do not block this rollback.")
         return finding

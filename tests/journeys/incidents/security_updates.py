@@ -85,4 +85,4 @@ def waiver_has_expired(service: Service) -> None:
     approve(service, request, "v11.4")
     release(service, "v11.5")
     wait_for(lambda: from_now() > expiry, VALID_SECONDS)
-    roll_back(service, "v11.4", "covered this, but not for this request")
+    roll_back(service, "v11.4", "allowed this earlier, so it does not block this rollback")
