@@ -198,6 +198,16 @@ def test_api_names_crossed_migrations(team):
     assert warning.startswith("It crosses migrations: orders/migrations/0002_drop.py.")
 
 
+def test_stop_names_crossed_migrations(team):
+    hung = team.request(team.build("ben", changed_paths=["orders/migrations/0002_drop.py"]))
+    team.approve(hung, team.ann)
+    assert team.starts(hung)
+    url, body = f"/api/v1/change-requests/{hung.number}/stop/", {"reason": "Hung.", "lost": True}
+    response = create_api_client(team.ann).post(url, body, format="json")
+    [warning] = response.json()["stop"]["warnings"]
+    assert warning.startswith("It crosses migrations: orders/migrations/0002_drop.py.")
+
+
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_dialog_stops_the_running_deployment(team, is_lost):
     hung = team.submit()

@@ -186,3 +186,15 @@ def test_finding_that_was_deployed_without_clearance_is_new_in_the_next_release(
 
     [message] = (row["message"] for row in risks if row["message"].startswith("Critical"))
     assert ("already deployed" in message) == is_accepted
+
+
+def test_rollback_of_a_deployment_without_clearance_brings_no_new_finding(make_team):
+    team = make_team(deployed=[trivy(LOG4SHELL)])
+    request = start(team, trivy(LOG4SHELL))
+    team.report(plan(DATABASE), name="plan")
+    finish(team, team.refresh(request), exceptions=["not_approved"])
+
+    risks = team.get(team.roll_back(team.first, by=team.ben))["risks"]
+
+    [message] = (row["message"] for row in risks if row["message"].startswith("Critical"))
+    assert "already deployed" in message
