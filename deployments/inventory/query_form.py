@@ -91,13 +91,15 @@ class InventoryQueryForm(FilterForm):
         """Text of any form is also searched as a name if one of the user's reports has such a name."""
         text, versions = self.cleaned_data["package"], self.cleaned_data["versions"]
         literal = PackageQuery(text, versions=versions)
-        is_listed = Package.objects.visible_to(self.user).containing(text).exists
         try:
             query = parse_query(text, versions)
         except ValueError:
-            if not is_listed():
+            if not self._is_listed(text):
                 raise
             return InventoryQuery(packages=(literal,))
-        if query.packages and literal not in query.packages and is_listed():
+        if query.packages and literal not in query.packages and self._is_listed(text):
             return InventoryQuery(packages=(*query.packages, literal))
         return query
+
+    def _is_listed(self, name: str) -> bool:
+        return Package.objects.visible_to(self.user).containing(name).exists()

@@ -43,8 +43,7 @@ def search_with_inventory(
     is_name = not query.packages or query.packages == (PackageQuery(text),)
     has_exact_hits = bool(found.matching) and not found.is_approximate
     is_listed = has_exact_hits and get_sources()[field] in found.matching
-    is_outdated = IndexedReport.objects.filter(format__lt=INDEX_FORMAT).exists
-    if query.packages and is_name and has_exact_hits and not is_listed and not is_outdated():
+    if query.packages and is_name and has_exact_hits and not is_listed and not _is_reindexing():
         return found, None
     try:
         with open_inventory(user) as scope:
@@ -59,6 +58,10 @@ def search_with_inventory(
     if not is_relevant and not result.is_incomplete:
         return found, None
     return found, InventoryAnswer(result.headline, _describe(result), url, result.is_incomplete)
+
+
+def _is_reindexing() -> bool:
+    return IndexedReport.objects.filter(format__lt=INDEX_FORMAT).exists()
 
 
 def _iter_results(result: SearchResult, url: str) -> Iterator[Result]:
