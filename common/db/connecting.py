@@ -11,7 +11,9 @@ from functools import cached_property
 from typing import Any, Final
 
 import psycopg
+from psycopg.adapt import Dumper, PyFormat
 from psycopg.conninfo import conninfo_to_dict
+from psycopg.types.numeric import Int4, Int4Dumper, IntDumper
 
 _DEFAULTS: Final = {
     "connect_timeout": 5,
@@ -23,10 +25,26 @@ _DEFAULTS: Final = {
 }
 _MAX_PREPARED_STATEMENTS: Final = 500
 """More than a process uses. With psycopg's default of 100, frequent statements displace each other."""
+_MIN_INTEGER, _MAX_INTEGER = -(2**31), 2**31 - 1
 _OPTIONS_ERRORS: Final = ("unsupported startup parameter", "support command-line options")
 """How PgBouncer and RDS Proxy (psycopg/psycopg2#1577) reject startup options."""
 _rejects_options: set[tuple[str, str]] = set()
 """The hosts and ports of poolers that rejected startup options."""
+
+
+class _IntegerDumper(IntDumper):
+    """Sends small numbers as ``integer`` too.
+
+    psycopg prepares a statement again for each combination of parameter types, and IDs lie on both
+    sides of the limit of ``smallint``. This is the text format, which psycopg also uses for lists.
+    """
+
+    _integer_dumper = Int4Dumper(Int4)
+
+    def upgrade(self, obj: int, format: PyFormat) -> Dumper:  # noqa: A002 -- psycopg's signature
+        if _MIN_INTEGER <= obj <= _MAX_INTEGER:
+            return self._integer_dumper
+        return super().upgrade(obj, format)
 
 
 class Connection(psycopg.Connection[tuple[Any, ...]]):
@@ -45,6 +63,7 @@ class Connection(psycopg.Connection[tuple[Any, ...]]):
             if len(cursors) >= _MAX_PREPARED_STATEMENTS:
                 cursors.clear()
             cursors[sql] = psycopg.RawCursor(self)
+            cursors[sql].adapters.register_dumper(int, _IntegerDumper)
         return cursors[sql]
 
     @contextmanager

@@ -46,3 +46,12 @@ def test_placeholders_may_repeat_and_percent_signs_are_escaped(outer):
     query = "SELECT %(a)s::int + %(b)s::int * %(a)s::int, '100%%s'"
     assert run_prepared_statement(query, {"b": 3, "a": 2, "unused": 0}) == [(8, "100%s")]
     assert run_prepared_statement("SELECT %s::int - %s::int", [5, 2]) == [(3,)]
+
+
+def test_small_and_large_ids_share_a_statement(outer):
+    query = f"SELECT 12 / 1 + %s + cardinality(%s) -- {outer.__name__}"
+    before = count_prepared()
+    for number in (1, 100_000):
+        assert run_prepared_statement(query, [number, [number]]) == [(number + 13,)]
+    assert count_prepared() == before + 1
+    assert run_prepared_statement(query, [2**40, [1, 2**40]]) == [(2**40 + 14,)]
