@@ -51,7 +51,7 @@ class SkippedModelsSection(InboxSection):
             InboxRow(
                 key=f"candidate-{candidate.pk}",
                 url=candidate.get_absolute_url(),
-                title=f"{candidate.version.audit_project} {candidate.version}",
+                title=f"{candidate.version.model.registry.project.name} {candidate.version}",
                 when=candidate.task_since,
                 reason=candidate.skip_reason,
                 ask=candidate.next_step,

@@ -69,7 +69,10 @@ def test_sweep_requests_its_best_compatible_version(team):
     team.pause()
     assert team.models == ("2", "1")
     inbox = team.read_inbox(team.mei)
-    assert (inbox.count(TASK), "orders credit 3" in inbox) == (1, True)
+    assert (inbox.count('id="inbox-candidate-'), f"{team.project.name} credit 3" in inbox) == (
+        1,
+        True,
+    )
     assert team.read(team.waiting, team.rita).count("Incompatible signature") == 2
 
 

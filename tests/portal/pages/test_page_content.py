@@ -97,7 +97,7 @@ def test_inbox_is_paginated(world, as_):
     client = as_("sofia")
     assert "?page=2" in client.get("/").content.decode()
     second = client.get("/?page=2").content.decode()
-    assert second.count("Review for Security") == 1
+    assert second.count(">Review for Security") == 1
     assert client.get("/?page=99").status_code == 200
     assert client.get("/?page=x").status_code == 200
 
