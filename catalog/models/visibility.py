@@ -4,7 +4,7 @@ A superuser sees every project. Any other user sees the projects in which they h
 ``view_project`` permission. An inactive user sees none. Querysets use ``Project.objects.visible_to``.
 """
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from catalog.models import User
@@ -37,6 +37,12 @@ def build_project_is_visible_sql(project_id: str) -> str:
     """Return the SQL condition for a visible project column. Needs ``get_visibility_parameters``."""
     has_role = f"{build_visible_project_ids_sql()} AND view_grant.content_object_id = {project_id}"
     return f"(%(sees_everything)s OR EXISTS ({has_role}))"
+
+
+VISIBLE_PROJECTS_CTE: Final = f"visible (id) AS MATERIALIZED ({build_visible_project_ids_sql()})"
+"""For a statement with many checks, which would otherwise plan and start a subquery for each."""
+IS_VISIBLE_SQL: Final = "(%(sees_everything)s OR ({column} IN (SELECT id FROM visible)) IS TRUE)"
+"""The check that reads that CTE. ``IS TRUE`` keeps it a hash lookup instead of a join."""
 
 
 def get_visibility_parameters(user: "User") -> dict[str, int | bool]:

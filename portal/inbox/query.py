@@ -5,13 +5,14 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from catalog.models import User
-from catalog.models.visibility import get_visibility_parameters
+from catalog.models.visibility import VISIBLE_PROJECTS_CTE, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
 from portal.inbox.registry import get_inbox_sections
 from portal.inbox.request_rows import build_request_rows, load_requests
 from portal.inbox.row import InboxRow
 from portal.inbox.section import OWN_REQUESTS_CTE, InboxSection
 
+_CTES: Final = f"WITH {OWN_REQUESTS_CTE}, {VISIBLE_PROJECTS_CTE}"
 # Fetch one extra row to detect a next page.
 _SECTION_SQL: Final = """(
     SELECT json_agg(json_build_array(number, about)) FROM (
@@ -44,9 +45,7 @@ def count_pending_tasks(user: User) -> int:
         for section in get_inbox_sections()
         if section.needs_action
     ]
-    [(count,)] = fetch_rows(
-        f"WITH {OWN_REQUESTS_CTE} SELECT {' + '.join(counts)}", _get_query_parameters(user, 0)
-    )
+    [(count,)] = fetch_rows(f"{_CTES} SELECT {' + '.join(counts)}", _get_query_parameters(user, 0))
     return int(count)
 
 
@@ -63,7 +62,7 @@ def load_inbox(user: User, page: int) -> Inbox:
         for section in sections
     ]
     [results] = fetch_rows(
-        f"WITH {OWN_REQUESTS_CTE} SELECT {', '.join(subqueries)}", _get_query_parameters(user, page)
+        f"{_CTES} SELECT {', '.join(subqueries)}", _get_query_parameters(user, page)
     )
     return _build_inbox(
         user, list(zip(sections, (matches or [] for matches in results), strict=True))

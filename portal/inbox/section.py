@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from catalog.models import User
-from catalog.models.visibility import build_project_is_visible_sql
+from catalog.models.visibility import IS_VISIBLE_SQL
 from catalog.permissions import Permission
 from catalog.roles import get_granting_codenames
 from portal.inbox.row import InboxRow
@@ -61,7 +61,7 @@ class InboxSection:
     """A group of inbox items that concern the user for the same reason.
 
     The SQL of all sections is combined into one query. It can use ``%(caller)s``, the values from
-    ``get_parameters()`` and the ``mine`` CTE.
+    ``get_parameters()`` and the ``mine`` and ``visible`` CTEs.
 
     Attributes:
         name: A unique identifier.
@@ -116,4 +116,4 @@ class InboxSection:
     @property
     def from_clause(self) -> str:
         """The ``FROM`` clause, restricted to projects that the user can see."""
-        return f"FROM {self.source} AND {build_project_is_visible_sql('cr.project_id')}"
+        return f"FROM {self.source} AND {IS_VISIBLE_SQL.format(column='cr.project_id')}"

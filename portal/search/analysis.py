@@ -8,7 +8,8 @@ from django.db import connection
 
 from catalog.models import User
 from catalog.models.visibility import (
-    build_visible_project_ids_sql,
+    IS_VISIBLE_SQL,
+    VISIBLE_PROJECTS_CTE,
     can_view_all_projects,
     get_visibility_parameters,
 )
@@ -18,10 +19,6 @@ from portal.search.words import Word
 MAX_LISTED_PROJECTS: Final = 50
 """Up to this many project IDs are written into a statement, so that PostgreSQL plans for them."""
 _MAX_NAMED_PROJECTS: Final = 50
-
-VISIBLE_PROJECTS_CTE: Final = f"visible (id) AS MATERIALIZED ({build_visible_project_ids_sql()})"
-IS_VISIBLE_SQL: Final = "(%(sees_everything)s OR ({column} IN (SELECT id FROM visible)) IS TRUE)"
-"""``IS TRUE`` keeps this a hash lookup. As a join, it would be planned for a few projects."""
 
 PROJECT_NAME_SQL: Final = "lower(t.slug || ' ' || t.name)"
 

@@ -12,7 +12,8 @@ from typing import Any, Final
 
 from django.db import connection
 
-from portal.search.analysis import IS_VISIBLE_SQL, VISIBLE_PROJECTS_CTE, Interpretation
+from catalog.models.visibility import IS_VISIBLE_SQL, VISIBLE_PROJECTS_CTE
+from portal.search.analysis import Interpretation
 from portal.search.source import Row, SearchSource
 from portal.search.terms import Condition, Parameters, Terms
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from catalog.models import ConfigChange
-from catalog.models.visibility import build_project_is_visible_sql
+from catalog.models.visibility import IS_VISIBLE_SQL
 from catalog.protection.reviewer_sql import REVIEWABLE_CHANGES_SQL
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection
@@ -28,7 +28,7 @@ class ConfigChangesSection(InboxSection):
         return f"""FROM (
             SELECT min(cr.number) AS number, count(DISTINCT cr.number) AS total
             FROM {self.source} JOIN catalog_configchange grouped ON grouped.id = cr.number
-            WHERE cr.project_id IS NULL OR {build_project_is_visible_sql("cr.project_id")}
+            WHERE cr.project_id IS NULL OR {IS_VISIBLE_SQL.format(column="cr.project_id")}
             GROUP BY coalesce(grouped.review::text, cr.number::text)
         ) cr WHERE true"""  # noqa: S608 -- constants
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from catalog.models.visibility import build_project_is_visible_sql
+from catalog.models.visibility import IS_VISIBLE_SQL
 from catalog.templatetags.status_styles import get_status_style
 from deployments.trains.models import ReleaseTrain
 from deployments.trains.states import TrainState
@@ -33,7 +33,7 @@ class StoppedTrainsSection(InboxSection):
         """List each train once, if the user can view a matching member."""
         return f"""FROM (
             SELECT DISTINCT member.train_id AS number FROM {self.source}
-                AND {build_project_is_visible_sql("request.project_id")}
+                AND {IS_VISIBLE_SQL.format(column="request.project_id")}
         ) cr"""  # noqa: S608 -- composed of constants
 
     def load_rows(self, ids: Sequence[int]) -> list[InboxRow]:

@@ -21,7 +21,7 @@ from catalog.actions.reactivate_user import reactivate_user
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.errors import Conflict, NotPermitted
 from catalog.models import ConfigChange, User
-from catalog.models.visibility import get_visibility_parameters
+from catalog.models.visibility import VISIBLE_PROJECTS_CTE, get_visibility_parameters
 from catalog.protection.reviewers import find_reviewers
 from common.db.raw_sql import fetch_rows
 from portal.configuration.apply import apply_configuration
@@ -198,7 +198,7 @@ def test_inbox_matches_the_current_reviewers(site):
             for change in ConfigChange.objects.all()
             for user in find_reviewers(change)
         }
-        sql = f"SELECT number {SECTION.from_clause}"
+        sql = f"WITH {VISIBLE_PROJECTS_CTE} SELECT number {SECTION.from_clause}"
         assert expected == {
             (user.pk, pk)
             for user in User.objects.all()
