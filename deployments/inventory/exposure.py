@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from django.db.models import Case, Exists, OuterRef, Q, QuerySet, When
+from django.db.models import Case, Exists, Func, OuterRef, Q, QuerySet, When
 from django.db.models.functions import Now
 from django.utils import timezone
 
@@ -39,31 +39,38 @@ def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mappi
 
 
 def find_problems(project_ids: Collection[int]) -> Problems:
-    """Assess the environments that the projects use. Runs one query if no row is stale."""
-    rows = _load_summaries(list(project_ids), timezone.now())
-    if stale := {project for project, is_stale, *_ in rows if is_stale}:
+    """Assess the environments that the projects use. Runs two queries if no row is stale."""
+    ids = list(project_ids)
+    [(stale, with_problems, unscanned)] = _load_totals(ids, timezone.now())
+    if stale:
         INVENTORY.refresh(stale)
-        rows = _load_summaries(list(project_ids), timezone.now())
-    with_problems: set[int] = set()
-    vulnerabilities: set[str] = set()
-    unscanned = 0
-    for project, _, has_problem, has_gaps, critical in rows:
-        if has_problem:
-            with_problems.add(project)
-        if has_gaps:
-            unscanned += 1
-        vulnerabilities.update(critical or ())
-    return Problems(with_problems, unscanned, len(vulnerabilities))
+        [(_, with_problems, unscanned)] = _load_totals(ids, timezone.now())
+    return Problems(set(with_problems or ()), len(unscanned or ()), len(_load_critical(ids)))
 
 
 @compiled_values
-def _load_summaries(project_ids: list[int], now: datetime) -> QuerySet[Environment, Any]:
+def _load_totals(project_ids: list[int], now: datetime) -> QuerySet[Environment, Any]:
     # The summary has an overdue source only after a worker has recorded the gap.
     has_problem = Q(summary__has_problem=True) | Q(target__reported_until__lte=now)
     environments = Environment.objects.in_use().filter(project__in=project_ids).order_by()
-    return environments.annotate(is_stale=_is_stale(now), has_problem=has_problem).values_list(
-        "project", "is_stale", "has_problem", "summary__has_gaps", "summary__critical"
+    return environments.values_list(
+        _list_projects(_is_stale(now)),
+        _list_projects(has_problem),
+        _list_projects(Q(summary__has_gaps=True)),
     )
+
+
+def _list_projects(condition: Q) -> Func:
+    """Aggregate the project of each matching environment. ``ArrayAgg`` cannot be compiled."""
+    project = Case(When(condition, then="project"))
+    return Func(project, template="array_remove(array_agg(%(expressions)s), NULL)")
+
+
+@compiled_values
+def _load_critical(project_ids: list[int]) -> QuerySet[EnvironmentSummary, Any]:
+    summaries = EnvironmentSummary.objects.filter(project__in=project_ids).exclude(critical=[])
+    in_use = summaries.filter(environment__in=Environment.objects.in_use()).order_by()
+    return in_use.values_list(Func("critical", function="unnest")).distinct()
 
 
 def _is_stale(now: datetime | Now) -> Q:
