@@ -30,6 +30,13 @@ _SCAN_SQL: Final = """(
     )
     SELECT json_build_array((SELECT count(*) < {size} FROM scanned), {keys})
 )"""
+# One pass reads only the columns that the conditions need. It checks every row, so it is not used
+# for sources whose access check runs a subquery.
+_AGGREGATE_SQL: Final = """(
+    SELECT json_build_array(count(*) < {size}, {keys})
+    FROM (SELECT t.* FROM {table} t {joins} WHERE {in_projects} ORDER BY {order} LIMIT {size}) t
+)"""
+_AGGREGATE_KEYS_SQL: Final = "coalesce((array_agg({key}) FILTER (WHERE {check}))[:{limit}], '{{}}')"
 _SCANNED_KEYS_SQL: Final = """ARRAY(
     SELECT {key} FROM scanned t WHERE ({check} AND {may_access}) IS TRUE LIMIT {limit}
 )"""
@@ -110,9 +117,12 @@ class _Lookup:
 
     def build_scan(self) -> str:
         """Select whether all rows were scanned, followed by the keys for each condition."""
-        keys = ", ".join(self._format(_SCANNED_KEYS_SQL, check=c.check) for c in self.conditions)
+        scan, select_keys = _SCAN_SQL, _SCANNED_KEYS_SQL
+        if self.source.project_id:
+            scan, select_keys = _AGGREGATE_SQL, _AGGREGATE_KEYS_SQL
+        keys = ", ".join(self._format(select_keys, check=row.check) for row in self.conditions)
         size = max(self.limit * _SCANNED_ROWS_PER_RESULT, _MIN_SCANNED_ROWS)
-        return self._format(_SCAN_SQL, keys=keys, size=size)
+        return self._format(scan, keys=keys, size=size)
 
     def select_keys(self, scanned: Sequence[list[int]], *, is_complete: bool) -> list[str]:
         """Return subqueries for the keys that the scan found, and for those that it may have missed."""
