@@ -98,7 +98,7 @@ def _has_other_settings(request: ChangeRequest, other: ChangeRequest) -> bool:
     return (request.helm_values_id, request.commit) != (other.helm_values_id, other.commit)
 
 
-@compiled_query()
+@compiled_query("environment", "release", "release__base", "requested_by")
 def load_active_requests(release_id: int, environment_id: int) -> QuerySet[ChangeRequest]:
     """Load the release's active request, and those with a ticket or start time to pass on."""
     return ChangeRequest.objects.filter(
