@@ -11,9 +11,11 @@ from benchmarks.company.traffic import READS, WRITE_PERCENT, WRITES_PER_CHANGE, 
 from benchmarks.machine import Machine
 from deployments.inventory.table import INVENTORY
 
-_MIN_READ_SAMPLES: Final = 15
+_MIN_READ_SAMPLES: Final = 40
 _READ_SAMPLES_PER_PERCENT: Final = 5
 _WRITE_SAMPLES: Final = 16
+_WARM_UP_ROUNDS: Final = 4
+"""One round reaches only some of the web server's 16 connections with each kind of request."""
 
 
 def start_traffic(machine: Machine) -> Traffic:
@@ -21,7 +23,8 @@ def start_traffic(machine: Machine) -> Traffic:
     INVENTORY.refresh(INVENTORY.get_stale_keys())  # the only derived table that these pages read
     random.seed(0)  # both versions serve the same people and projects
     traffic = Traffic(*start_company(machine)).split(_WRITE_SAMPLES)
-    measure(machine, traffic)
+    for _ in range(_WARM_UP_ROUNDS):
+        measure(machine, traffic)
     return traffic
 
 
