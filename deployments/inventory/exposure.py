@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from django.contrib.postgres.aggregates import ArrayAgg
 from django.db.models import Case, Exists, Func, OuterRef, Q, QuerySet, When
 from django.db.models.functions import Now
 from django.utils import timezone
@@ -20,6 +21,15 @@ class Problems(NamedTuple):
     project_ids: set[int]
     unscanned_environments: int
     critical_vulnerabilities: int
+
+
+class _Group(NamedTuple):
+    """Environments with the same flags. ``project_ids`` has one entry for each environment."""
+
+    is_stale: bool | None
+    has_problem: bool | None
+    has_gaps: bool | None
+    project_ids: list[int]
 
 
 def with_exposure(environments: QuerySet[Environment]) -> QuerySet[Environment]:
@@ -41,29 +51,33 @@ def get_critical_vulnerabilities(environments: Collection[Environment]) -> Mappi
 def find_problems(project_ids: Collection[int]) -> Problems:
     """Assess the environments that the projects use. Runs two queries if no row is stale."""
     ids = list(project_ids)
-    [(stale, with_problems, unscanned)] = _load_totals(ids, timezone.now())
+    groups = _find_groups(ids)
+    stale = {project for group in groups if group.is_stale for project in group.project_ids}
     if stale:
         INVENTORY.refresh(stale)
-        [(_, with_problems, unscanned)] = _load_totals(ids, timezone.now())
-    return Problems(set(with_problems or ()), len(unscanned or ()), len(_load_critical(ids)))
+        groups = _find_groups(ids)
+
+    with_problems: set[int] = set()
+    unscanned = 0
+    for group in groups:
+        if group.has_problem:
+            with_problems.update(group.project_ids)
+        if group.has_gaps:
+            unscanned += len(group.project_ids)
+    return Problems(with_problems, unscanned, len(_load_critical(ids)))
+
+
+def _find_groups(project_ids: list[int]) -> list[_Group]:
+    return [_Group(*row) for row in _load_groups(project_ids, timezone.now())]
 
 
 @compiled_values
-def _load_totals(project_ids: list[int], now: datetime) -> QuerySet[Environment, Any]:
+def _load_groups(project_ids: list[int], now: datetime) -> QuerySet[Environment, Any]:
     # The summary has an overdue source only after a worker has recorded the gap.
     has_problem = Q(summary__has_problem=True) | Q(target__reported_until__lte=now)
     environments = Environment.objects.in_use().filter(project__in=project_ids).order_by()
-    return environments.values_list(
-        _list_projects(_is_stale(now)),
-        _list_projects(has_problem),
-        _list_projects(Q(summary__has_gaps=True)),
-    )
-
-
-def _list_projects(condition: Q) -> Func:
-    """Aggregate the project of each matching environment. ``ArrayAgg`` cannot be compiled."""
-    project = Case(When(condition, then="project"))
-    return Func(project, template="array_remove(array_agg(%(expressions)s), NULL)")
+    groups = environments.values_list(_is_stale(now), has_problem, "summary__has_gaps")
+    return groups.annotate(project_ids=ArrayAgg("project"))
 
 
 @compiled_values
