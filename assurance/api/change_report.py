@@ -8,7 +8,6 @@ from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import extend_schema
 from rest_framework import serializers
 from rest_framework.exceptions import NotFound
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -20,6 +19,7 @@ from assurance.change_report.rows import iter_rows, load_page
 from assurance.change_report.scope import ReportScope
 from assurance.change_report.unwatched import find_unwatched
 from audit.models import Event
+from catalog.api.endpoint import BaseApiView
 from catalog.api.json_list import clean_form
 from catalog.views.csv_download import stream_csv
 from common.periods import Period
@@ -127,7 +127,7 @@ class ChangeReportSerializer(serializers.Serializer[Any]):
     period = ReportPeriodSerializer()
 
 
-class ChangeReportView(GenericAPIView[Event]):
+class ChangeReportView(BaseApiView):
     """``audit/change-report/``."""
 
     queryset = Event.objects.none()
@@ -150,7 +150,7 @@ class ChangeReportView(GenericAPIView[Event]):
         return Response(ChangeReportSerializer(body).data, headers=period.headers)
 
 
-class ChangeReportCsvView(GenericAPIView[Event]):
+class ChangeReportCsvView(BaseApiView):
     """``audit/change-report/csv/``."""
 
     queryset = Event.objects.none()

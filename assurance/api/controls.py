@@ -5,7 +5,6 @@ from typing import Any
 from drf_spectacular.utils import extend_schema
 from rest_framework import serializers
 from rest_framework.exceptions import NotFound, ValidationError
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -21,6 +20,7 @@ from assurance.controls.evaluation import (
 from assurance.controls.scope import ControlScope, build_control_scope
 from audit.models import Event
 from catalog.access.audit_log_readers import AuditScope
+from catalog.api.endpoint import BaseApiView
 from catalog.api.strict import StrictDateTimeField
 from catalog.models.project import Tier
 from common.periods import Period
@@ -111,7 +111,7 @@ class FrameworkSerializer(serializers.Serializer[Any]):
     controls = ControlSerializer(many=True)
 
 
-class ControlsView(GenericAPIView[Event]):
+class ControlsView(BaseApiView):
     """``audit/controls/``."""
 
     queryset = Event.objects.none()
@@ -142,7 +142,7 @@ class ControlsView(GenericAPIView[Event]):
         )
 
 
-class ControlView(GenericAPIView[Event]):
+class ControlView(BaseApiView):
     """``audit/controls/{framework}/{id}/``."""
 
     queryset = Event.objects.none()

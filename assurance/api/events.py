@@ -11,7 +11,6 @@ from django.db.models import F
 from drf_spectacular.utils import extend_schema
 from rest_framework import serializers
 from rest_framework.exceptions import NotFound
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.utils.urls import replace_query_param
@@ -24,6 +23,7 @@ from audit.actions.record_log_access import AccessChannel, record_log_access
 from audit.models import Event, EventQuerySet, Pending
 from audit.parts import get_facts_section
 from audit.reading.descriptions import attach_descriptions, get_description_templates
+from catalog.api.endpoint import BaseApiView
 from catalog.api.json_list import clean_form
 from common.public_url import build_public_url
 
@@ -106,7 +106,7 @@ class EventQueryForm(EventCriteriaForm):
     )
 
 
-class EventsView(GenericAPIView[Event]):
+class EventsView(BaseApiView):
     """``audit/events/``."""
 
     queryset = Event.objects.none()
@@ -162,7 +162,7 @@ def _get_page(events: EventQuerySet, after: int, size: int) -> tuple[list[Any], 
     return (sequenced[:size] if has_more else (sequenced + rest)[:size]), has_more
 
 
-class EventView(GenericAPIView[Event]):
+class EventView(BaseApiView):
     """``audit/events/{id}/``."""
 
     queryset = Event.objects.none()

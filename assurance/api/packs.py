@@ -8,7 +8,6 @@ from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import OpenApiResponse, extend_schema
 from rest_framework import serializers
 from rest_framework.exceptions import APIException, NotFound, PermissionDenied, ValidationError
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -26,6 +25,7 @@ from assurance.packs.scope import (
     PackScope,
 )
 from catalog.access.audit_log_readers import get_audit_scope
+from catalog.api.endpoint import BaseApiView
 from catalog.api.strict import StrictDateTimeField
 from catalog.models import Tier
 from common.periods import get_excluded_day_warnings
@@ -151,7 +151,7 @@ class PackSerializer(serializers.Serializer[Any]):
     )
 
 
-class PacksView(GenericAPIView[Pack]):
+class PacksView(BaseApiView):
     """``audit/packs/``."""
 
     queryset = Pack.objects.none()
@@ -192,7 +192,7 @@ class PacksView(GenericAPIView[Pack]):
         return Response({**PackSerializer(pack).data, "warnings": warnings}, status=201)
 
 
-class PackView(GenericAPIView[Pack]):
+class PackView(BaseApiView):
     """``audit/packs/{id}/``."""
 
     queryset = Pack.objects.none()
@@ -209,7 +209,7 @@ class PackView(GenericAPIView[Pack]):
         return Response(PackSerializer(_get_visible_pack(request, pk)).data)
 
 
-class PackFileView(GenericAPIView[Pack]):
+class PackFileView(BaseApiView):
     """``audit/packs/{id}/file/``."""
 
     queryset = Pack.objects.none()

@@ -6,7 +6,6 @@ from typing import Any, Final
 from drf_spectacular.utils import extend_schema
 from rest_framework import serializers
 from rest_framework.exceptions import NotFound, PermissionDenied, ValidationError
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -26,6 +25,7 @@ from assurance.saved_views.actions import (
 )
 from assurance.saved_views.models import MAX_NAME_LENGTH, SavedView
 from catalog.access.audit_log_readers import AuditScope
+from catalog.api.endpoint import BaseApiView
 
 _MAX_BIGINT: Final = 2**63 - 1
 _ADMIN_SCOPE: Final = {"x-scope": "admin"}
@@ -73,7 +73,7 @@ class ViewNameSerializer(RejectUnknownFieldsSerializer):
     name = serializers.CharField(max_length=MAX_NAME_LENGTH)
 
 
-class SavedViewsView(GenericAPIView[SavedView]):
+class SavedViewsView(BaseApiView):
     """``audit/views/``."""
 
     queryset = SavedView.objects.none()
@@ -107,7 +107,7 @@ class SavedViewsView(GenericAPIView[SavedView]):
         return Response(SavedViewSerializer(view).data, status=201)
 
 
-class SavedViewView(GenericAPIView[SavedView]):
+class SavedViewView(BaseApiView):
     """``audit/views/{id}/``."""
 
     queryset = SavedView.objects.none()

@@ -13,7 +13,6 @@ from django.http import HttpResponse
 from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import OpenApiParameter, extend_schema
 from rest_framework import exceptions, serializers
-from rest_framework.generics import GenericAPIView
 from rest_framework.negotiation import DefaultContentNegotiation
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -31,6 +30,7 @@ from audit.tlog.checkpoints import to_base64
 from audit.tlog.errors import MalformedDocument
 from audit.tlog.tiles import Tile
 from catalog.access.audit_log_readers import get_audit_scope
+from catalog.api.endpoint import BaseApiView
 
 PROBLEM_CONTENT_TYPE: Final = "application/problem+json"
 TEXT_CONTENT_TYPE: Final = "text/plain; charset=utf-8"
@@ -61,7 +61,7 @@ class IgnoreAcceptNegotiation(DefaultContentNegotiation):
         return renderers[0], renderers[0].media_type
 
 
-class TransparencyLogView(GenericAPIView[Event]):
+class TransparencyLogView(BaseApiView):
     """Base class for the transparency log endpoints."""
 
     queryset = Event.objects.none()

@@ -77,6 +77,12 @@ def test_token_is_announced_once_to_administrators(account, days, is_announced):
     assert [to for _, to in announce()] == (ADMINISTRATORS if is_announced else [])
 
 
+def test_audit_endpoints_announce_the_expiry_too(account):
+    headers = {"Authorization": f"Bearer {factories.token(account, days=13)}"}
+    for url in ("events", "packs", "change-report"):
+        assert "Gatehouse-Token-Expires" in Client().get(f"/api/v1/audit/{url}/", headers=headers)
+
+
 def test_token_is_replaced_without_a_gap(account):
     old, client = factories.token(account, ["read", "changes"], days=3), sign_in("oskar")
     url = f"/service-accounts/builder/tokens/{account.api_tokens.get().pk}/"

@@ -1,7 +1,6 @@
 """API actions on a streaming destination: pause, resume, test and replay."""
 
 from drf_spectacular.utils import extend_schema
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -22,9 +21,10 @@ from assurance.destinations.actions.replay import replay_destination
 from assurance.destinations.actions.request_test import request_test_event
 from assurance.destinations.actions.resume import resume_destination
 from audit.streaming.models import Destination
+from catalog.api.endpoint import BaseApiView
 
 
-class DestinationPauseView(GenericAPIView[Destination]):
+class DestinationPauseView(BaseApiView):
     """``audit/destinations/{id}/pause/``."""
 
     queryset = Destination.objects.none()
@@ -52,7 +52,7 @@ class DestinationPauseView(GenericAPIView[Destination]):
         )
 
 
-class DestinationResumeView(GenericAPIView[Destination]):
+class DestinationResumeView(BaseApiView):
     """``audit/destinations/{id}/resume/``."""
 
     queryset = Destination.objects.none()
@@ -75,7 +75,7 @@ class DestinationResumeView(GenericAPIView[Destination]):
         )
 
 
-class DestinationReplayView(GenericAPIView[Destination]):
+class DestinationReplayView(BaseApiView):
     """``audit/destinations/{id}/replay/``."""
 
     queryset = Destination.objects.none()
@@ -98,7 +98,7 @@ class DestinationReplayView(GenericAPIView[Destination]):
         return Response(serialize_destinations([replayed])[0], status=202)
 
 
-class DestinationTestView(GenericAPIView[Destination]):
+class DestinationTestView(BaseApiView):
     """``audit/destinations/{id}/test/``."""
 
     queryset = Destination.objects.none()

@@ -1,7 +1,6 @@
 """API to list, create, update and delete streaming destinations."""
 
 from drf_spectacular.utils import extend_schema
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -25,9 +24,10 @@ from assurance.destinations.actions.remove import remove_destination
 from assurance.destinations.actions.update import update_destination
 from audit.streaming.models import Destination
 from audit.streaming.spec import DestinationSpec
+from catalog.api.endpoint import BaseApiView
 
 
-class DestinationsView(GenericAPIView[Destination]):
+class DestinationsView(BaseApiView):
     """``audit/destinations/``."""
 
     queryset = Destination.objects.none()
@@ -67,7 +67,7 @@ class DestinationsView(GenericAPIView[Destination]):
         return Response(serialize_destinations([destination])[0], status=201)
 
 
-class DestinationView(GenericAPIView[Destination]):
+class DestinationView(BaseApiView):
     """``audit/destinations/{id}/``."""
 
     queryset = Destination.objects.none()

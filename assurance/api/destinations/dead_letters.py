@@ -1,7 +1,6 @@
 """API for undelivered events: those that a destination permanently rejected."""
 
 from drf_spectacular.utils import extend_schema
-from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -22,9 +21,10 @@ from assurance.api.destinations.serializers import (
 from assurance.destinations.actions.dismiss import dismiss_dead_letters
 from assurance.destinations.actions.retry import retry_dead_letters
 from audit.streaming.models import DeadLetter
+from catalog.api.endpoint import BaseApiView
 
 
-class DeadLettersView(GenericAPIView[DeadLetter]):
+class DeadLettersView(BaseApiView):
     """``audit/destinations/{id}/dead-letters/``."""
 
     queryset = DeadLetter.objects.none()
@@ -43,7 +43,7 @@ class DeadLettersView(GenericAPIView[DeadLetter]):
         return self.get_paginated_response(DeadLetterSerializer(rows, many=True).data)
 
 
-class RetryDeadLettersView(GenericAPIView[DeadLetter]):
+class RetryDeadLettersView(BaseApiView):
     """``audit/destinations/{id}/dead-letters/send-again/``."""
 
     queryset = DeadLetter.objects.none()
@@ -66,7 +66,7 @@ class RetryDeadLettersView(GenericAPIView[DeadLetter]):
         return Response(SentAgainSerializer({"count": count}).data, status=202)
 
 
-class DismissDeadLettersView(GenericAPIView[DeadLetter]):
+class DismissDeadLettersView(BaseApiView):
     """``audit/destinations/{id}/dead-letters/dismiss/``."""
 
     queryset = DeadLetter.objects.none()
