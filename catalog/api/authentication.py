@@ -164,8 +164,8 @@ def _update_last_used(token: ApiToken, now: datetime) -> None:
 class HasTokenScope(BasePermission):
     """Requires the ``read`` scope for safe methods and the view's ``required_scope`` for all others.
 
-    A view with ``serves_deployment_jobs`` also accepts the ``deployments`` scope. Scopes only restrict.
-    Actions check the account's permissions.
+    A view with ``serves_deployment_jobs`` also accepts the ``deployments`` scope. In a view with
+    ``writes_on_get``, no method is safe. Scopes only restrict. Actions check the account's permissions.
     """
 
     def has_permission(self, request: Request, view: "APIView") -> bool:
@@ -173,7 +173,8 @@ class HasTokenScope(BasePermission):
         token = request.auth
         if not isinstance(token, ApiToken):
             return True
-        required = Scope.READ if request.method in SAFE_METHODS else get_required_scope(view)
+        is_read = request.method in SAFE_METHODS and not getattr(view, "writes_on_get", False)
+        required = Scope.READ if is_read else get_required_scope(view)
         is_job = (
             required != Scope.READ
             and getattr(view, "serves_deployment_jobs", False)

@@ -94,6 +94,7 @@ class GateCheckView(BaseApiView):
     authentication_classes = GATE_AUTHENTICATION
     required_scope = Scope.CHANGES
     serves_deployment_jobs = True
+    writes_on_get = True
 
     @api_operation(
         "gates",
@@ -123,8 +124,8 @@ class GateCheckView(BaseApiView):
     def get(self, request: Request, slug: str, name: str) -> Response:
         """For systems that poll with GET, such as Spinnaker. Like the POST, it can use up the approval."""
         environment = self.get_environment(slug, name)
-        # A GET is otherwise open to read-only tokens, and to browser sessions without a CSRF check.
-        if not isinstance(request.auth, ApiToken) or Scope.CHANGES not in request.auth.scopes:
+        # A GET is otherwise open to browser sessions without a CSRF check.
+        if not isinstance(request.auth, ApiToken):
             raise NotPermitted(
                 "This call can use up an approval, so it needs a token with the scope 'changes'.",
                 extra={"required_scope": str(Scope.CHANGES)},

@@ -267,9 +267,10 @@ def test_slow_run_can_report_while_nothing_is_queued(world, ci, gate, settings):
     )
 
 
-def test_location_repeats_the_request_for_the_same_token(world, ci):
+@pytest.mark.parametrize("scopes", [["read", "changes"], ["changes"], ["deployments"]])
+def test_location_repeats_the_request_for_the_same_token(world, ci, scopes):
     request = world.request()
-    api = create_api_client(ci)
+    api = create_api_client(ci, scopes)
     location = api.post(GATE, {"run": "1", "change_request": request.label})["Location"]
     assert api.get(location).json()["decision"] == "pending"
     world.approve(request)
