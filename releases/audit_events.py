@@ -56,6 +56,11 @@ class ReleaseEvent(EventName):
         "The deployment of {object} waits until an approver accepts a new serious risk.",
         "awaiting_approval",
     )
+    APPROVALS_LOST = (
+        "releases.approvals_lost",
+        "{object} must not be deployed, because it lacks approvals since its deployment started.",
+        "blocked",
+    )
     COMMENTED = "releases.commented", "{actor} commented on {object}: {text}", "commented"
     ASKED = "releases.asked", "{actor} asked {whom} about {object}: {text}", "asked"
     CHANGES_ASKED = (

@@ -29,7 +29,7 @@ from releases.contents.stored_summary import AuthorSource, get_summary
 from releases.context.dry_run import DryRunResult
 from releases.models import ChangeRequest
 from releases.reasons import Effect, Wait
-from releases.reasons.stored import get_reasons, get_unaccepted_risk
+from releases.reasons.stored import get_reasons, get_unaccepted_risk, has_lost_approvals
 from releases.states import RETRY_HINT, ChangeRequestState
 
 _State = ChangeRequestState
@@ -197,12 +197,11 @@ def _describe_restriction_or_pipeline_run(detail: ChangeRequestDetail) -> NextSt
     request, can_attest = detail.change_request, can_submit_result(detail)
     if request.held_by:
         advice = "This request blocks the environment's queue until it is deployed or reported as failed."
-        has_lost_approvals = any(row.code == Wait.APPROVALS_LOST for row in get_reasons(request))
         can_accept = detail.viewer.pk in request.waiting_for
         return NextStep(
             tone="bad",
             title="Do not deploy now",
-            text=f"{advice} {EARLIER_RESULTS_NOTE}" if has_lost_approvals else advice,
+            text=f"{advice} {EARLIER_RESULTS_NOTE}" if has_lost_approvals(request) else advice,
             action_url="#decision" if can_accept else "",
             action_label="Review" if can_accept else "",
             reasons=get_reasons(request, Effect.WAIT),

@@ -11,7 +11,7 @@ from releases.clearance.check import Clearance, check_clearance
 from releases.clearance.late_risks import store_late_risks
 from releases.models import ChangeKind, ChangeRequest
 from releases.reasons import Effect
-from releases.reasons.stored import get_unaccepted_risk, replace_reasons
+from releases.reasons.stored import get_unaccepted_risk, has_lost_approvals, replace_reasons
 
 
 def store_clearance(change_request: ChangeRequest, clearance: Clearance) -> None:
@@ -27,9 +27,12 @@ def refresh_clearance(change_request: ChangeRequest) -> None:
     if not change_request.awaits_deployer:
         return
     clearance, before = check_clearance(change_request), get_unaccepted_risk(change_request)
+    had_lost_approvals = has_lost_approvals(change_request)
     is_promotion = change_request.kind == ChangeKind.PROMOTION
     if clearance.evaluation and is_promotion and not clearance.report_only:
         store_late_risks(change_request, clearance.evaluation)
     store_clearance(change_request, clearance)
     if (reason := get_unaccepted_risk(change_request)) and reason != before:
         record(ReleaseEvent.RISKS_UNACCEPTED, subject=change_request, by=get_system_user())
+    if has_lost_approvals(change_request) and not had_lost_approvals:
+        record(ReleaseEvent.APPROVALS_LOST, subject=change_request, by=get_system_user())

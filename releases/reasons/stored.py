@@ -5,7 +5,7 @@ from dataclasses import fields
 from typing import Any, Final, cast
 
 from releases.models import ChangeRequest, GateResult
-from releases.reasons import ApprovalNeed, Effect, Reason, Risk
+from releases.reasons import ApprovalNeed, Effect, Reason, Risk, Wait
 from releases.reasons.codes.approval_needs import AWAITED_DECISIONS
 from releases.reasons.findings import RiskFinding, RiskReviewer
 from releases.reasons.legacy import read_legacy_reasons
@@ -59,6 +59,11 @@ def get_unaccepted_risk(request: ChangeRequest) -> Reason | None:
     is_waiting = request.state == ChangeRequestState.AWAITING_APPROVAL or request.awaits_deployer
     reasons = get_reasons(request, Effect.APPROVAL, Effect.WAIT) if is_waiting else ()
     return next((row for row in reasons if row.code == ApprovalNeed.UNACCEPTED_RISK), None)
+
+
+def has_lost_approvals(request: ChangeRequest) -> bool:
+    """Return whether it has started, and no longer has the approvals that it needs."""
+    return any(row.code == Wait.APPROVALS_LOST for row in get_reasons(request, Effect.WAIT))
 
 
 def get_gate_params(result: GateResult) -> GateParams:

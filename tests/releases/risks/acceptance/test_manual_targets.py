@@ -10,7 +10,12 @@ from releases.clearance import check_clearance
 from releases.errors import IllegalTransition
 from tests.deployments.inventory.reports import LOG4SHELL, trivy
 from tests.guarantees.rules.changes import build_junit
-from tests.integrations.notifications.helpers import queue_and_send
+from tests.integrations.notifications.helpers import (
+    advance_time,
+    queue_all,
+    queue_and_send,
+    send_due,
+)
 from tests.releases.approvals.duties.helpers import delegate
 from tests.releases.risks.acceptance.team import CACHE, DATABASE, PATCHES, plan
 from tests.support.api_clients import create_api_client
@@ -118,6 +123,26 @@ def test_standard_change_needs_a_new_request(exempt):
     assert call_gate(exempt, request) == "rejected"
     finish(exempt, request, "failed")
     exempt.ship(exempt.request(exempt.version))
+
+
+@pytest.mark.parametrize("is_corrected", [False, True])
+def test_deployers_are_told_that_a_standard_change_lost_its_clearance(exempt, is_corrected):
+    request = start(exempt)
+    queue_and_send()
+    mail.outbox.clear()
+    exempt.report(plan(DATABASE))
+    exempt.refresh(exempt.refresh(request))
+    queue_all()
+    if is_corrected:
+        exempt.report(plan())
+        exempt.refresh(request)
+
+    advance_time(minutes=2)
+    send_due()
+
+    messages = [row for row in mail.outbox if exempt.ann.email in row.to[0]]
+    assert len(messages) == (0 if is_corrected else 1)
+    assert all("Do not deploy it." in row.body and DATABASE in row.body for row in messages)
 
 
 @pytest.mark.parametrize("options", [{}, {"standard": PATCHES, "protected": False}])
