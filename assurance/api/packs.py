@@ -27,7 +27,7 @@ from assurance.packs.scope import (
 from catalog.access.audit_log_readers import get_audit_scope
 from catalog.api.endpoint import BaseApiView
 from catalog.api.strict import StrictDateTimeField
-from catalog.models import Tier
+from catalog.models import Tier, TokenScope
 from common.periods import get_excluded_day_warnings
 
 _MAX_BIGINT: Final = 2**63 - 1
@@ -155,7 +155,7 @@ class PacksView(BaseApiView):
     """``audit/packs/``."""
 
     queryset = Pack.objects.none()
-    required_scope = "read"
+    required_scope = TokenScope.READ
 
     @extend_schema(
         tags=["audit"],

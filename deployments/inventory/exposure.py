@@ -76,7 +76,8 @@ def _load_groups(project_ids: list[int], now: datetime) -> QuerySet[Environment,
     # The summary has an overdue source only after a worker has recorded the gap.
     has_problem = Q(summary__has_problem=True) | Q(target__reported_until__lte=now)
     environments = Environment.objects.in_use().filter(project__in=project_ids).order_by()
-    groups = environments.values_list(_is_stale(now), has_problem, "summary__has_gaps")
+    flagged = environments.annotate(is_stale=_is_stale(now), has_problem=has_problem)
+    groups = flagged.values_list("is_stale", "has_problem", "summary__has_gaps")
     return groups.annotate(project_ids=ArrayAgg("project"))
 
 
