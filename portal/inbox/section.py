@@ -11,19 +11,19 @@ from portal.inbox.row import InboxRow
 from releases.changes.list_rows import RequestSummary, get_change_request_url
 
 OWN_REQUESTS_CTE: Final = """mine AS (
-    SELECT number, bool_or(signed) AS signed FROM (
-        (SELECT change_request_id AS number, false AS signed FROM releases_contributor
+    SELECT number, max(decision) AS decision FROM (
+        (SELECT change_request_id AS number, NULL AS decision FROM releases_contributor
          WHERE person_id = %(caller)s ORDER BY change_request_id DESC LIMIT 200)
         UNION ALL
-        (SELECT change_request_id, voided_at IS NULL FROM releases_approval
+        (SELECT change_request_id, CASE WHEN voided_at IS NULL THEN decision END FROM releases_approval
          WHERE person_id = %(caller)s ORDER BY given_at DESC LIMIT 100)
     ) AS part GROUP BY number
 )"""
 """A CTE of the latest change requests that the user contributed to or reviewed.
 
-``signed`` is true while the review is valid. The numbers are selected first, because an OR of two
-subqueries would scan every change request. Approvals are ordered by time, because ordering by ID
-would scan all users' approvals.
+``decision`` is that of the user's valid review, or null. The numbers are selected first, because an OR
+of two subqueries would scan every change request. Approvals are ordered by time, because ordering by
+ID would scan all users' approvals.
 """
 
 

@@ -14,7 +14,7 @@ class OverridesSection(InboxSection):
     title = "Freeze overrides"
     position = 35
     source = """mine JOIN releases_changerequest cr USING (number)
-        WHERE mine.signed AND EXISTS (SELECT FROM releases_override o
+        WHERE mine.decision IS NOT NULL AND EXISTS (SELECT FROM releases_override o
             WHERE o.change_request_id = cr.number
               AND o.given_at > statement_timestamp() - interval '7 days')"""
     note_sql = """(SELECT coalesce(nullif(u.full_name, ''), u.username) || ': ' || o.reason

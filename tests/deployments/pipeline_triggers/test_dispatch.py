@@ -11,7 +11,9 @@ from deployments.actions.start_report_only import start_report_only
 from deployments.runner.dispatch import run_dispatch
 from integrations.ci_gates.actions.check_gate import check_gate
 from integrations.ci_gates.actions.report_result import report_result
+from portal.inbox.explanation import describe_wait
 from portal.inbox.query import load_inbox
+from portal.inbox.request_rows import load_requests
 from releases.actions.auto_promote import auto_promote
 from releases.actions.create_release import create_release
 from releases.actions.lock_environment import lock_environment
@@ -188,6 +190,8 @@ def test_without_a_trigger_people_get_one_task_and_message(world):
     assert len(recipients) == len(set(recipients)) and {"tom", "wanda"} <= set(recipients)
     assert list_tasks("priya") == list_tasks("wanda") == [request.label]
     assert get_reason(request)["code"] == "pipeline_run_needed"
+    [row] = load_requests([request.pk]).values()
+    assert describe_wait(row) == "Waiting for a pipeline run."
     deploy(request)
     assert not list_tasks("priya")
 

@@ -91,6 +91,7 @@ def test_approved_request_stays_in_progress_for_its_approver(world):
     )
     world.approve(request, "tom")
     assert get_sections("sofia") == {"In progress": [request.label]}
+    assert get_row_message("sofia", request) == "You approved. Waiting for its turn to deploy."
 
 
 @pytest.mark.reasons("author")

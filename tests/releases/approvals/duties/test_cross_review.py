@@ -90,6 +90,7 @@ def test_a_confirmation_is_no_approval(team):
         with pytest.raises(SelfApproval, match="You can endorse"):
             team.approve(request, user)
         assert team.endorse(request, user) == WAITING
+    assert "You endorsed. Waiting for" in team.browser(team.ben).get("/", follow=True).text
     with pytest.raises(AlreadyDecided, match="already endorsed"):
         team.endorse(request, team.ann)
     with pytest.raises(NotAnApprover):

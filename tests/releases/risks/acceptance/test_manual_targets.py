@@ -5,6 +5,8 @@ from django.core import mail
 
 from deployments.actions.submit_manual_result import submit_manual_result
 from integrations.ci_gates.actions.check_gate import check_gate
+from portal.inbox.explanation import select_warning
+from portal.inbox.request_rows import load_requests
 from releases.actions.comment import add_comment
 from releases.clearance import check_clearance
 from releases.errors import IllegalTransition
@@ -76,6 +78,14 @@ def test_request_returns_to_its_approvers_inbox(team):
     team.refresh(request)
     inbox = team.browser(team.cai).get("/", follow=True).text
     assert "Needs your approval" in inbox and DATABASE in inbox
+
+
+def test_inbox_names_the_risk_that_is_not_yet_accepted(team):
+    request = start(team, plan(DATABASE))
+    team.report(trivy(LOG4SHELL))
+    team.refresh(request)
+    [row] = load_requests([request.pk]).values()
+    assert request.waiting_for and not select_warning(row).reviewers
 
 
 @pytest.mark.parametrize("is_delegate", [False, True])
