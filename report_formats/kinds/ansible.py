@@ -6,7 +6,8 @@ source: `plugins/callback/json.py`.
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import BinaryIO, Final
+from operator import attrgetter
+from typing import BinaryIO, Final, NamedTuple
 
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
@@ -96,6 +97,15 @@ class Ansible(Kind):
         ]
 
 
+class _Error(NamedTuple):
+    """A task's error on a host. ``count_name`` names the host's count that would include it."""
+
+    position: int
+    task: str
+    host: str
+    count_name: str
+
+
 def _get_count(host: Facts, name: str) -> int:
     return int(to_float(host.get(name)) or 0)
 
@@ -103,32 +113,38 @@ def _get_count(host: Facts, name: str) -> int:
 def _list_failed_tasks(report: Facts) -> list[Json]:
     """Return the task and host of each failure that was neither ignored nor rescued.
 
-    The report marks ignored and rescued tasks as failed too, but leaves them out of the host's
-    counts. A real failure ends the host's run, so its last failures are the counted ones.
+    The report marks ignored and rescued tasks as failed too, and only leaves them out of the host's
+    counts. A task was probably one of those if it also failed on a host that passed. Of the others, take
+    the host's last ones, because only `always` tasks run after a real failure.
     Messages are omitted because they can contain passwords.
     """
     remaining: Counter[tuple[str, str]] = Counter()
     for host, counts in as_mapping(report["stats"]).items():
         for name in ("failures", "unreachable"):
             remaining[host, name] = _get_count(as_mapping(counts), name)
-    failures: list[Json] = []
-    for task, host, name in reversed(list(_iter_errors(report))):
-        if remaining[host, name] > 0:
-            remaining[host, name] -= 1
-            failures.append({"task": truncate_line(task, 200), "host": truncate_line(host, 200)})
-    return failures[::-1]
+    errors = list(_iter_errors(report))
+    tolerated = {error.position for error in errors if not remaining[error.host, error.count_name]}
+    counted = []
+    for error in sorted(errors, key=lambda error: (error.position in tolerated, -error.position)):
+        if remaining[error.host, error.count_name] > 0:
+            remaining[error.host, error.count_name] -= 1
+            counted.append(error)
+    return [
+        {"task": truncate_line(error.task, 200), "host": truncate_line(error.host, 200)}
+        for error in sorted(counted, key=attrgetter("position"))
+    ]
 
 
-def _iter_errors(report: Facts) -> Iterator[tuple[str, str, str]]:
-    """Yield the task and host of each error, and the name of the count that would include it."""
-    for play in iter_objects(report.get("plays")):
-        for task in iter_objects(play.get("tasks")):
-            title = get_text(task, "task", "name")
-            for host, result in as_mapping(task.get("hosts")).items():
-                if as_mapping(result).get("unreachable") is True:
-                    yield title, host, "unreachable"
-                elif as_mapping(result).get("failed") is True:
-                    yield title, host, "failures"
+def _iter_errors(report: Facts) -> Iterator[_Error]:
+    plays = iter_objects(report.get("plays"))
+    tasks = (task for play in plays for task in iter_objects(play.get("tasks")))
+    for position, task in enumerate(tasks):
+        title = get_text(task, "task", "name")
+        for host, result in as_mapping(task.get("hosts")).items():
+            if as_mapping(result).get("unreachable") is True:
+                yield _Error(position, title, host, "unreachable")
+            elif as_mapping(result).get("failed") is True:
+                yield _Error(position, title, host, "failures")
 
 
 def _evaluate_outcome(hosts: int, totals: dict[str, int]) -> tuple[EvidenceOutcome, str]:

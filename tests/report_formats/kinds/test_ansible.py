@@ -34,3 +34,14 @@ def test_failed_run_lists_only_the_counted_failures():
         {"task": "start", "host": "b"},
     ]
     assert parsed.summary == "3 hosts: 1 failure, 1 unreachable."
+
+
+def test_task_that_failed_on_a_passing_host_is_taken_last():
+    parsed = parse(
+        {"migrate": {"a": FAILED}, "always clean up": {"a": FAILED, "b": FAILED, "c": FAILED}},
+        {"a": {"ignored": 1, "failures": 1}, "b": {"ignored": 1}, "c": {"failures": 1}},
+    )
+    assert parsed.facts["failed_tasks"] == [
+        {"task": "migrate", "host": "a"},
+        {"task": "always clean up", "host": "c"},
+    ]
