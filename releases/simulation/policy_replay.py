@@ -6,7 +6,7 @@ history (comparisons, model cards) reuse the stored result if the gate is identi
 metric gate reads today's values, and the others are reported as undetermined.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import cache, cached_property, partial
@@ -203,7 +203,24 @@ class _Replayer:
             )
         is_rollback = context.kind == ChangeKind.ROLLBACK
         findings = exempt_imported_content(context, policy, findings, is_rollback=is_rollback)
+        exempt = self._find_incident_exemptions(past, policy)
+        findings = [row for row in findings if row.is_passing or row.gate not in exempt]
         return [*findings, *_check_authors(past, policy)], undetermined
+
+    def _find_incident_exemptions(self, past: PastChange, policy: Policy) -> Collection[str]:
+        """Return the gates that would not have blocked this emergency change or rollback.
+
+        A rollback's exemptions rest on the environment's history, so keep those that it had.
+        """
+        if past.context.kind == ChangeKind.EMERGENCY:
+            return past.context.effective.skippable_prerequisites
+        if past.context.kind != ChangeKind.ROLLBACK:
+            return ()
+        gates_then = self._get_gates_then(past.context.change_request)
+        unchanged = {gate.name for gate in policy.gates if gate in gates_then}
+        evaluated = {row.name for row in past.results}
+        failed = {row.name for row in past.results if not GateVerdict(row.outcome).is_passing}
+        return (evaluated - failed) & (unchanged | policy.promotion_gate_names)
 
     def _has_history(self, gate: Gate, item: ReleaseItem) -> bool:
         version = item.artifact_version
@@ -219,17 +236,21 @@ class _Replayer:
     def _reuse_stored_result(
         self, past: PastChange, gate: Gate, item: ReleaseItem
     ) -> GateFinding | None:
-        request = past.context.change_request
-        key = (request.policy_version_id, str(vars(request)["stated_baselines"]))
-        if key not in self._gates_then:
-            then = get_evaluated_policy(request)
-            self._gates_then[key] = then.gates if then else ()
-        for row in past.results if gate in self._gates_then[key] else ():
+        if gate not in self._get_gates_then(past.context.change_request):
+            return None
+        for row in past.results:
             if (row.name, row.item_id) == (gate.name, item.pk):
                 return GateFinding(
                     gate.name, item, GateOutcome(GateVerdict(row.outcome), row.detail), None
                 )
         return None
+
+    def _get_gates_then(self, request: ChangeRequest) -> Sequence[Gate]:
+        key = (request.policy_version_id, str(vars(request)["stated_baselines"]))
+        if key not in self._gates_then:
+            then = get_evaluated_policy(request)
+            self._gates_then[key] = then.gates if then else ()
+        return self._gates_then[key]
 
 
 def _check_authors(past: PastChange, policy: Policy) -> Iterator[GateFinding]:

@@ -7,6 +7,8 @@ from releases.actions.approve import approve
 from releases.actions.comment import add_comment
 from releases.errors import StaleStatement
 from releases.models import Pin, Review
+from releases.policy.document import Policy
+from releases.simulation.policy_replay import replay_policy
 from tests import factories
 from tests.guarantees.one_person.case import tomorrow
 from tests.releases.incidents.team import SMALL_TEAM, get_codes
@@ -76,6 +78,19 @@ def test_hotfix_that_skipped_staging_can_be_restored(team):
     hotfix, _ = (team.ship(escalate(team, team.submit())) for _ in range(2))
     rollback = team.restore()
     assert (rollback.release, rollback.state) == (hotfix.release, "queued")
+
+
+@pytest.mark.parametrize("may_skip", [True, False])
+def test_replay_applies_the_exemptions_of_emergencies_and_rollbacks(team, may_skip):
+    require_qa(team)
+    hotfixes = [team.ship(escalate(team, team.submit())) for _ in range(2)]
+    team.ship(team.restore())
+    document = SMALL_TEAM | {"requires": AFTER_QA}
+    if not may_skip:
+        del document["emergency"]
+    result = replay_policy(Policy.from_document(document), team.production)
+    blocked = {row.number for row in result.blocked} - {team.first.number}
+    assert blocked == (set() if may_skip else {row.number for row in hotfixes})
 
 
 def test_reaching_staging_keeps_the_approval(team):
