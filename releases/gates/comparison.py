@@ -16,6 +16,7 @@ from releases.gates.checks import ComparisonCheck, MetricThreshold
 from releases.gates.comparison_results import (
     ComparisonInputs,
     MetricResult,
+    MissedBound,
     build_invalid_number_result,
     build_missing_metric_result,
     build_no_champion_result,
@@ -164,13 +165,26 @@ def _pair(
 
 def _join_remedies(results: Sequence[MetricResult]) -> str:
     """Join the remedies, with all missed bounds in one sentence."""
-    bounds = dict.fromkeys(result.missed_bound for result in results if result.missed_bound)
+    bounds = _list_strictest_limits(results)
     others = dict.fromkeys(result.remedy for result in results if result.remedy)
     if len(bounds) <= 1:
         single = (f"Use a version whose {name} is {limit}." for name, limit in bounds)
         return " ".join([*single, *others])
     limits = ", ".join(f"{name} {limit}" for name, limit in bounds)
     return " ".join([f"Use a version that meets these limits: {limits}.", *others])
+
+
+def _list_strictest_limits(results: Sequence[MetricResult]) -> list[tuple[str, str]]:
+    """Return the name and limit of each missed bound that no other one implies."""
+    strictest: dict[tuple[str, str, str], MissedBound] = {}
+    for missed in (result.missed_bound for result in results if result.missed_bound):
+        key = missed.name, missed.dataset, missed.operator
+        if key not in strictest or missed.shortfall > strictest[key].shortfall:
+            strictest[key] = missed
+    limits = [
+        (row.name, f"{row.operator} {format_decimal(row.bound)}") for row in strictest.values()
+    ]
+    return list(dict.fromkeys(limits))
 
 
 def _check_threshold(
@@ -301,7 +315,8 @@ def _check_bound(
     sentence = f"{measurement.name} is {format_decimal(value)}, {rule}."
     if passes:
         return MetricResult(GateVerdict.PASS, sentence, row=row)
-    return MetricResult(GateVerdict.FAIL, sentence, missed_bound=(measurement.name, limit), row=row)
+    missed = MissedBound(measurement.name, measurement.dataset, operator, bound, abs(bound - value))
+    return MetricResult(GateVerdict.FAIL, sentence, missed_bound=missed, row=row)
 
 
 def format_decimal(value: Decimal) -> str:

@@ -2,7 +2,8 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import Final
+from decimal import Decimal
+from typing import Final, NamedTuple
 
 from common.text_lists import join_first
 from releases.gates import messages
@@ -40,6 +41,16 @@ class ComparisonInputs:
     has_other_inputs: bool = False
 
 
+class MissedBound(NamedTuple):
+    """A limit that a measurement misses, such as "auc", "at least" and 0.8, and by how much."""
+
+    name: str
+    dataset: str
+    operator: str
+    bound: Decimal
+    shortfall: Decimal
+
+
 @dataclass(frozen=True, slots=True)
 class MetricResult:
     verdict: GateVerdict
@@ -47,8 +58,7 @@ class MetricResult:
     remedy: str = ""
     explanation: str = ""
     """The message with the dataset. Waivers compare the message, so it stays as released."""
-    missed_bound: tuple[str, str] | None = None
-    """The metric's name and its limit, such as "at least 0.8"."""
+    missed_bound: MissedBound | None = None
     row: GateMetric | None = None
     is_missing_comparison: bool = False
     """Whether it only says that a held-out value has no counterpart of the champion's."""

@@ -219,3 +219,10 @@ def test_several_missed_limits_are_listed():
         result.satisfied_by
         == "Use a version that meets these limits: auc at least 0.8, brier at most 0.1."
     )
+
+
+def test_advice_names_only_the_stricter_limit_of_a_metric():
+    compare = ComparisonCheck((threshold(threshold="0.8", min_absolute_change="0"),))
+    inputs = make_inputs([measure("auc", "0.7")], [measure("auc", "0.9")])
+    result = evaluate_comparison(Gate("champion", compare=compare), compare, NEW, inputs)
+    assert result.satisfied_by == "Use a version whose auc is at least 0.9."
