@@ -285,15 +285,10 @@ def _build_release_summary(detail: ChangeRequestDetail) -> dict[str, Any]:
     drift = (detail.data.drift.get(item.artifact_version.artifact.name) for item in detail.items)
     if running := ", ".join(dict.fromkeys(each.running for each in drift if each and each.running)):
         return summary | {"old_release": running, "old_url": ""}
-    if deployed.release == release.version and (possible := _list_possible_versions(request)):
+    if deployed.release == release.version and detail.attempted_versions:
+        possible = ", ".join(dict.fromkeys(row.version for row in detail.attempted_versions))
         return summary | {"old_release": f"possibly {possible}", "old_url": ""}
     return summary
-
-
-def _list_possible_versions(request: ChangeRequest) -> str:
-    """Return the versions that a failed or lost deployment may have left running."""
-    versions = [entry["version"] for entry in request.running or () if not entry["is_certain"]]
-    return ", ".join(dict.fromkeys(versions))
 
 
 def _get_old_label(detail: ChangeRequestDetail) -> str:

@@ -8,7 +8,7 @@ from typing import Any
 from audit.models import Event
 from catalog.access.project_permissions import ProjectPermissions
 from catalog.display.timeline import get_recent_events
-from catalog.models import Environment, User
+from catalog.models import ArtifactVersion, Environment, User
 from deployments.checks.registry import awaits_manual_verification
 from deployments.live_state.deployed_state import DeployedState, UnknownDeploymentState
 from deployments.live_state.deployed_versions import get_deployed_state
@@ -27,6 +27,7 @@ from releases.models import (
     GateResult,
     ReleaseItem,
 )
+from releases.models.environment_state import UNCERTAIN_OUTCOMES
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.policy.document import Policy
 from releases.reasons import Effect, Reason
@@ -189,6 +190,20 @@ class ChangeRequestDetail:
         return get_deployed_state(
             self.change_request.environment_id, before=self.next_deployment_id
         )
+
+    @cached_property
+    def attempted_versions(self) -> list[ArtifactVersion]:
+        """The other versions that a failed or lost deployment may have left running before this change."""
+        if not self.deployed_state.doubts:
+            return []
+        request = self.change_request
+        requested = {item.artifact_version.digest for item in self.items}
+        attempts = [
+            row for row in self.context.possible_versions if row.outcome in UNCERTAIN_OUTCOMES
+        ]
+        if request.is_final and not request.deployed_at:  # the state can include later attempts
+            attempts = [row for row in attempts if row.number < request.number]
+        return [row.version for row in attempts if row.version.digest not in requested]
 
     @cached_property
     def next_deployment_id(self) -> int | None:

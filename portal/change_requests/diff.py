@@ -88,10 +88,9 @@ def _add_attempted_version(
     drift: Drift, detail: ChangeRequestDetail, version: ArtifactVersion
 ) -> Drift:
     """Deploying the approved version again is a change if a failed deployment may have replaced it."""
-    for entry in reversed(detail.change_request.running or ()):
-        is_other = entry["artifact"] == version.artifact.name and entry["digest"] != version.digest
-        if is_other and not entry["is_certain"]:
-            return replace(drift, running=f"possibly {entry['version']}", digest=entry["digest"])
+    for attempted in reversed(detail.attempted_versions):
+        if attempted.artifact_id == version.artifact_id:
+            return replace(drift, running=f"possibly {attempted.version}", digest=attempted.digest)
     return drift
 
 

@@ -3,6 +3,7 @@
 from django.db import transaction
 
 from deployments.actions.stop_deployment import stop_deployment
+from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.findings.remediation import revert_drift
 from deployments.findings.transitions import open_finding
 from models_registry.models import Finding, Severity
@@ -33,6 +34,22 @@ def test_rollback_after_a_lost_deployment_is_headed_with_the_possible_version(te
     page = team.browser(team.ben).get(f"/change-requests/{team.restore().label}/")
     version = lost.release.artifact_versions.get().version
     assert page.context["passage"]["old_release"] == f"possibly {version}"
+
+
+def test_rollbacks_after_a_failed_deployment_change_the_possible_version(team):
+    def fail(request):
+        assert team.starts(request)
+        deployment = request.deployments.get()
+        submit_manual_result(deployment.pk, result="failed", comment="It broke.", by=team.ann)
+        return team.refresh(request)
+
+    broken = team.submit()
+    team.approve(broken, team.ann)
+    version = fail(broken).release.artifact_versions.get().version
+    for rollback in (fail(team.restore()), team.ship(team.restore())):
+        page = team.read(rollback, team.ben)
+        assert f"possibly {version}" in page and "1 of 1 item changed" in page
+    assert "possibly" not in team.read(broken, team.ben)
 
 
 def test_rollback_dialog_names_a_changed_address(team):
