@@ -63,6 +63,10 @@ app.conf.update(
             "task": "deployments.check_all_overdue",
             "schedule": 60.0,
         },
+        "reassign the reviews of unavailable reviewers": {
+            "task": "releases.reassign_reviews",
+            "schedule": 60.0,
+        },
         "recheck the gates of deployed releases": {
             "task": "deployments.judge_everything",
             "schedule": crontab(minute="20"),

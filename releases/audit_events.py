@@ -205,6 +205,11 @@ class ReleaseEvent(EventName):
         "{object} needs a review by {due}. Assigned to {owner}.",
         "awaiting_approval",
     )
+    REVIEW_REASSIGNED = (
+        "releases.review_reassigned",
+        "The review of {object} is now assigned to {owner}, and still due by {due}.",
+        "awaiting_approval",
+    )
     REVIEWED = (
         "releases.reviewed",
         "{actor} reviewed {object} after its deployment: {what}. {notes}",

@@ -21,6 +21,7 @@ from releases.actions.auto_promote import auto_promote
 from releases.actions.classify_reports import classify_reports
 from releases.actions.model_subscriptions import request_next_version
 from releases.actions.prepare_cards import prepare_model_cards
+from releases.actions.reassign_review import reassign_review, select_unattended_reviews
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.actions.renew_automatic_request import renew_automatic_request
 from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
@@ -124,6 +125,14 @@ def sweep() -> None:
             :SWEEP_BATCH_SIZE
         ]:
             _run_logging_errors(request_next_version, pk, "not_requested", model_subscription=pk)
+
+
+@shared_task(name="releases.reassign_reviews", soft_time_limit=120)
+def reassign_reviews() -> None:
+    """Find another reviewer for the emergency changes and rollbacks whose reviewer is unavailable."""
+    with use_request_origin(RequestOrigin("worker")):
+        for number in select_unattended_reviews().values_list("change_request", flat=True):
+            _run_logging_errors(reassign_review, number, "not_reassigned", change_request=number)
 
 
 @shared_task(name="releases.index_reports", soft_time_limit=300)

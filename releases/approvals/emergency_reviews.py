@@ -29,7 +29,7 @@ def open_emergency_review(change_request: ChangeRequest, *, by: User) -> None:
         return
     if Review.objects.filter(change_request=change_request).exists():
         return
-    owner = _choose_reviewer(change_request)
+    owner = choose_reviewer(change_request)
     due_at = timezone.now() + timedelta(hours=_get_review_hours(change_request))
     Review.objects.create(change_request=change_request, owner=owner, due_at=due_at)
     record(
@@ -66,10 +66,10 @@ def _select_approvers(change_request: ChangeRequest) -> QuerySet[User]:
     grants = EnvironmentUserObjectPermission.objects.filter(
         content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
     ).with_permission("approve_change")
-    return User.objects.filter(pk__in=grants.values("user"))
+    return User.objects.filter(pk__in=grants.values("user"), is_active=True)
 
 
-def _choose_reviewer(change_request: ChangeRequest) -> User | None:
+def choose_reviewer(change_request: ChangeRequest) -> User | None:
     """Choose an uninvolved approver of the environment.
 
     Prefer users who are not absent, then those who did not approve the change, then those with the

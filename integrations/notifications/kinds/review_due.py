@@ -16,7 +16,7 @@ class ReviewDueNotification(ChangeRequestNotification):
     name = "review_owed"
     title = "Emergency change or rollback needs your review"
     position = 18
-    events = (ReleaseEvent.REVIEW_OPENED,)
+    events = (ReleaseEvent.REVIEW_OPENED, ReleaseEvent.REVIEW_REASSIGNED)
     is_mandatory = True
     needs_action = True
     shows_risks = True
@@ -28,17 +28,23 @@ class ReviewDueNotification(ChangeRequestNotification):
         review = _get_review(context)
         return {review.owner_id} if review and review.owner_id else ()
 
+    def get_dedup_key(self, context: EventContext) -> str:
+        """Each reviewer is told once, however often the review is reassigned."""
+        return context.subject
+
     def get_reminder_times(self, context: EventContext, first_at: datetime) -> list[datetime]:
         review = _get_review(context)
-        if review is None:
+        if review is None or review.due_at <= first_at:
             return []
         next_day = first_at + timedelta(days=1)
         return [next_day, review.due_at] if next_day < review.due_at else [review.due_at]
 
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
-        """Relevant until the review is complete."""
+        """Relevant until the review is complete, or assigned to someone else."""
         review = _get_review(context)
-        return review is not None and review.reviewed_at is None
+        if review is None or review.reviewed_at is not None:
+            return False
+        return user_id in {None, review.owner_id}
 
     def get_headline(self, request: ChangeRequest) -> str:
         if _is_overdue(request):

@@ -1,6 +1,10 @@
 import pytest
+from django.core import mail
 from django.utils import timezone
 
+from audit.models import Event
+from catalog.actions.create_absence import create_absence
+from catalog.actions.deactivate_user import deactivate_user
 from deployments.manual_fixes.actions.record_manual_fix import record_manual_fix
 from releases.actions.lock_environment import lock_environment
 from releases.actions.reject import reject
@@ -15,7 +19,10 @@ from releases.policy.document import Policy
 from releases.policy_presets import get_policy_presets
 from releases.policy_presets.updates import get_preset_update, list_former_documents
 from releases.protection.policy_strictness import is_at_least_as_strict
+from releases.tasks import reassign_reviews
 from tests.deployments.inventory.reports import LOG4J, LOG4SHELL, sarif, sbom, trivy
+from tests.guarantees.one_person.case import tomorrow
+from tests.integrations.notifications.helpers import queue_and_send
 from tests.releases.incidents.team import SMALL_TEAM, WITH_APPROVER, get_codes
 from tests.releases.risks.acceptance.team import MALWARE
 from tests.support.api_clients import create_api_client
@@ -40,6 +47,41 @@ def test_one_person_restores_and_another_reviews(make_team, preset):
     row = team.get_report_row(rollback)
     assert row["exceptions"] == []
     assert f"Reviewed by {team.ann.display_name}: accepted." in row["notes"][0]
+
+
+@pytest.mark.parametrize("cause", ["absence", "deactivation"])
+def test_review_passes_to_someone_who_is_available(team, cause):
+    team.ship(team.submit())
+    review = team.ship(team.restore()).review
+    queue_and_send()
+    first = review.owner
+    reassign_reviews()
+    assert Review.objects.get().owner == first
+    if cause == "absence":
+        create_absence(first, starts_at=timezone.now(), ends_at=tomorrow(), by=first)
+    else:
+        deactivate_user(first, by=team.admin)
+    mail.outbox.clear()
+
+    reassign_reviews()
+    reassign_reviews()
+
+    second = Review.objects.get(due_at=review.due_at).owner
+    assert second not in {first, team.ben}
+    queue_and_send()
+    [message] = (row for row in mail.outbox if "You are the assigned reviewer" in row.body)
+    assert second.email in message.to[0]
+    review_emergency(review.change_request_id, outcome="accepted", notes="Fine.", by=second)
+
+
+def test_only_reviewer_keeps_the_review_while_absent(make_team):
+    team = make_team(2, roles=[("ben", "on-call")])
+    team.ship(team.submit())
+    team.ship(team.restore())
+    create_absence(team.ann, starts_at=timezone.now(), ends_at=tomorrow(), by=team.ann)
+    reassign_reviews()
+    assert Review.objects.get().owner == team.ann
+    assert not Event.objects.filter(type="releases.review_reassigned").exists()
 
 
 def test_overdue_review_is_an_exception_and_stops_promotions(team):
