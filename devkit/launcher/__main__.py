@@ -49,7 +49,7 @@ def _parse_arguments(program: str) -> argparse.Namespace:
         "--demo", action=argparse.BooleanOptionalAction, help="load demo data into a new database"
     )
     runner.add_argument("--company", action="store_true", help="load a demo with 42 projects")
-    commands.add_parser("stop", help="stop the running instance")
+    commands.add_parser("stop", help="without arguments, stop the running instance")
     commands.add_parser("reset", help="stop Gatehouse and delete its data")
     back_up = commands.add_parser("backup", help="back up the data to a file")
     restore = commands.add_parser("restore", help="restore the data from a backup")
