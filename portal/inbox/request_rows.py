@@ -16,16 +16,24 @@ from portal.inbox.explanation import select_warning
 from portal.inbox.row import InboxRow
 from portal.inbox.section import InboxSection
 from releases.changes.list_rows import RequestSummary, load_summaries_by_number
-from releases.clearance.pipeline_start import NO_RUN_WAITS_SQL
+from releases.clearance.pipeline_start import NO_RUN_WAITS_SQL, DispatchState
 from releases.reasons.stored import REASONS_COLUMN
-from releases.states import FINAL_STATES, NOT_APPLICABLE, OPEN_STATES, GateVerdict
+from releases.states import (
+    FINAL_STATES,
+    NOT_APPLICABLE,
+    OPEN_STATES,
+    PIPELINE_EXECUTOR,
+    GateVerdict,
+)
 
 _DETAILS_SQL: Final = f"""json_build_object(
     'gates', ARRAY(SELECT CASE WHEN g.applicable THEN g.outcome ELSE '{NOT_APPLICABLE}' END
         FROM releases_gateresult g WHERE g.change_request_id = cr.number),
     'risk', cr.risks -> 0, 'reasons', {REASONS_COLUMN}, 'scores', cr.summary -> 'scores',
-    'dispatch', (SELECT d.state FROM deployments_dispatch d
-        WHERE d.change_request_id = cr.number AND {NO_RUN_WAITS_SQL}),
+    'dispatch', (SELECT coalesce(d.state, '{DispatchState.MANUAL}') FROM deployments_target target
+        LEFT JOIN deployments_dispatch d ON d.change_request_id = cr.number
+        WHERE target.environment_id = cr.environment_id AND target.executor = '{PIPELINE_EXECUTOR}'
+          AND cr.imported IS NULL AND {NO_RUN_WAITS_SQL}),
     'train', (SELECT json_build_array(train.id, train.name) FROM trains_trainmember member
         JOIN trains_releasetrain train ON train.id = member.train_id
         WHERE member.change_request_id = cr.number

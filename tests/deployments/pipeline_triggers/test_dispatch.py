@@ -190,10 +190,17 @@ def test_without_a_trigger_people_get_one_task_and_message(world):
     assert len(recipients) == len(set(recipients)) and {"tom", "wanda"} <= set(recipients)
     assert list_tasks("priya") == list_tasks("wanda") == [request.label]
     assert get_reason(request)["code"] == "pipeline_run_needed"
-    [row] = load_requests([request.pk]).values()
-    assert describe_wait(row) == "Waiting for a pipeline run."
     deploy(request)
     assert not list_tasks("priya")
+
+
+def test_inbox_row_names_the_pipeline_run_before_and_after_the_sweep(world):
+    set_target(world.staging, TargetSpec(executor="pipeline"), by=factories.admin())
+    request = approved(world)
+    for _ in range(2):
+        [row] = load_requests([request.pk]).values()
+        assert describe_wait(row) == "Waiting for a pipeline run."
+        sweep_after()
 
 
 def test_requester_hears_of_a_release_that_is_not_promoted(world, tool):
