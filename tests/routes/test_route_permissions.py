@@ -177,7 +177,9 @@ def test_token_without_read_scope_cannot_read(db):
                     "not_permitted",
                     path,
                 )
-                assert response.json()["required_scope"] == "read"
+                can_use_approval = path.endswith("/gate/")
+                required = "changes" if can_use_approval else "read"
+                assert response.json()["required_scope"] == required
 
 
 @pytest.mark.slow
