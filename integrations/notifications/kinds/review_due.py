@@ -28,10 +28,6 @@ class ReviewDueNotification(ChangeRequestNotification):
         review = _get_review(context)
         return {review.owner_id} if review and review.owner_id else ()
 
-    def get_dedup_key(self, context: EventContext) -> str:
-        """Each reviewer is told once, however often the review is reassigned."""
-        return context.subject
-
     def get_reminder_times(self, context: EventContext, first_at: datetime) -> list[datetime]:
         review = _get_review(context)
         if review is None or review.due_at <= first_at:

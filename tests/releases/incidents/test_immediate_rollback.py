@@ -69,8 +69,10 @@ def test_review_passes_to_someone_who_is_available(team, cause):
     second = Review.objects.get(due_at=review.due_at).owner
     assert second not in {first, team.ben}
     queue_and_send()
-    [message] = (row for row in mail.outbox if "You are the assigned reviewer" in row.body)
-    assert second.email in message.to[0]
+    assert {row.to[0] for row in mail.outbox if "needs your review" in row.subject} == {
+        second.email
+    }
+    assert Event.objects.filter(type="releases.review_reassigned").count() == 1
     review_emergency(review.change_request_id, outcome="accepted", notes="Fine.", by=second)
 
 
