@@ -66,7 +66,7 @@ def _select_approvers(change_request: ChangeRequest) -> QuerySet[User]:
     grants = EnvironmentUserObjectPermission.objects.filter(
         content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
     ).with_permission("approve_change")
-    return User.objects.filter(pk__in=grants.values("user"), is_active=True)
+    return User.objects.filter(pk__in=grants.values("user"))
 
 
 def choose_reviewer(change_request: ChangeRequest) -> User | None:
@@ -81,11 +81,7 @@ def choose_reviewer(change_request: ChangeRequest) -> User | None:
     approvers = _select_approvers(change_request)
     involvement, now = get_review_involvement(change_request), timezone.now()
     owed = Count("reviews_owed", filter=Q(reviews_owed__reviewed_at=None))
-    away = Exists(
-        Absence.objects.current_or_upcoming().filter(
-            person=OuterRef("pk"), starts_at__lte=timezone.now()
-        )
-    )
+    away = Exists(select_current_absences().filter(person=OuterRef("pk")))
     candidates = approvers.annotate(owed=owed, away=away).order_by("away", "owed", "pk")
     uninvolved = [person for person in candidates if not involvement.reason(person.pk, now)]
     return min(
@@ -93,6 +89,10 @@ def choose_reviewer(change_request: ChangeRequest) -> User | None:
         key=lambda candidate: (candidate.away, candidate.pk in approver_ids),
         default=None,
     )
+
+
+def select_current_absences() -> QuerySet[Absence]:
+    return Absence.objects.current_or_upcoming().filter(starts_at__lte=timezone.now())
 
 
 def _get_review_hours(change_request: ChangeRequest) -> int:

@@ -136,7 +136,7 @@ def test_standard_change_needs_a_new_request(exempt):
 
 
 @pytest.mark.parametrize("is_corrected", [False, True])
-def test_deployers_are_told_that_a_standard_change_lost_its_clearance(exempt, is_corrected):
+def test_deployers_are_notified_when_a_standard_change_lost_its_clearance(exempt, is_corrected):
     request = start(exempt)
     queue_and_send()
     mail.outbox.clear()
