@@ -78,9 +78,6 @@ def load_cached_dataset(machine: Machine, size: int, projects: int | None, cache
         return dataset
     for name, directory in directories.items():
         _replace_directory(directory, source=saved / name)
-    with run_fast_database(machine):
-        for database in (DATABASE, SMALL_DATABASE):
-            machine.manage("migrate", "--verbosity", "0", database=database)
     return Dataset(**json.loads((saved / "dataset.json").read_text()))
 
 
