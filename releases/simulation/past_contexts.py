@@ -56,7 +56,7 @@ _RESULT_FIELDS: Final = ("change_request_id", "item_id", "name", "outcome", "det
 _REPORT_FIELDS: Final = (
     "artifact_version_id", "release_id", "kind", "name", "named_by", "file_name", "outcome", "summary",
     "facts", "remainder", "valid_until", "added_at", "signatures", "spans_labels",
-    "confirmation_ids",
+    "confirmation_ids", "parser_version",
 )  # fmt: skip
 
 

@@ -18,9 +18,11 @@ from devkit.demo.users import create_admin, create_users
 from releases.actions.add_evidence import add_evidence
 from releases.actions.reevaluate import reevaluate
 from releases.changes.list_rows import get_change_request_url
+from releases.policy.document import Policy
 from releases.policy.document.validate import validate
 from releases.policy_presets import get_policy_presets
-from tests.releases.scenario import make_scene
+from releases.simulation.policy_replay import replay_policy
+from tests.releases.scenario import make_scene, policy_document
 
 pytestmark = pytest.mark.core
 
@@ -79,6 +81,19 @@ def test_changing_any_part_needs_new_evaluations(scene, changed):
     evaluate(scene, release)
     assert get_state(request) == "awaiting_approval"
     assert "refunds" not in json.dumps(list(Event.objects.values()), default=str)
+
+
+def test_replay_reads_evaluations_without_further_queries(scene):
+    prompt = register(scene, "prompt", "1", {"template": TEXT})
+    evaluate(scene, prompt)
+    release = scene.release(prompt, tested=False)
+    evaluate(scene, release)
+    scene.request(release)
+    policy = Policy.from_document(
+        policy_document(gates=PRESET["gates"], separation_of_duties={"unknown_authors": "allow"})
+    )
+    result = replay_policy(policy, scene.staging)  # A query inside a rule fails the test.
+    assert (result.total, result.blocked, result.freed) == (1, [], [])
 
 
 @pytest.mark.reasons("model_end_of_life")
