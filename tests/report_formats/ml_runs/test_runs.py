@@ -34,6 +34,9 @@ PACKAGES = {
     "flaml": ["flaml[automl]==2.8.0"],
     "flower": ["flwr==1.42.0", "dp-accounting==0.6.0"],
 }
+# TFDV 1.16 has no build for a later Python, and later versions of it need glibc 2.39. uv finds or
+# downloads the interpreter.
+INTERPRETERS = {"tfx": "3.11"}
 
 
 @pytest.fixture
@@ -116,7 +119,7 @@ def test_real_run(version, tool, tmp_path):
     uv, python = Path(sys.executable).with_name("uv"), tmp_path / "venv/bin/python"
     environment = {**os.environ, "FLWR_TELEMETRY_ENABLED": "0", "NO_GCE_CHECK": "true"}
     for command in (
-        [uv, "venv", "--python", sys.executable, "venv"],
+        [uv, "venv", "--python", INTERPRETERS.get(tool, sys.executable), "venv"],
         [uv, "pip", "install", "--python", python, *PACKAGES[tool]],
         [python, HERE / f"run_{tool}.py"],
     ):
