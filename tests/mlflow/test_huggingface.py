@@ -53,6 +53,8 @@ print(snapshot_download(sys.argv[1], revision=sys.argv[2], cache_dir=sys.argv[3]
 
 def run(script, home, *arguments):
     environment = {**os.environ, "HF_HOME": str(home), "HF_HUB_DISABLE_TELEMETRY": "1"}
+    # A mirror may need minutes, but httpcore2 2.19 fails on a timeout of several weeks.
+    environment |= {"HF_HUB_ETAG_TIMEOUT": "600", "HF_HUB_DOWNLOAD_TIMEOUT": "600"}
     command = [f"{TOOLS}/python", "-c", script, *arguments, str(home / "cache")]
     result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
@@ -62,8 +64,6 @@ def run(script, home, *arguments):
 def test_library_accepts_the_recorded_hub(tmp_path, monkeypatch):
     hub = FakeHub()
     monkeypatch.setenv("HF_ENDPOINT", hub.url)
-    for name in ("HF_HUB_ETAG_TIMEOUT", "HF_HUB_DOWNLOAD_TIMEOUT"):
-        monkeypatch.delenv(name, raising=False)  # httpcore2 2.19 fails on very long timeouts
     try:
         seen = json.loads(run(INSPECT, tmp_path / "open", hub.url, REPOSITORY))
         hub.is_gated = True
