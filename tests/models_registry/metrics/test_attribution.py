@@ -5,6 +5,7 @@ import pytest
 from models_registry.clients.base import RemoteRun
 from models_registry.clients.registries.mlflow.attribution import (
     LoggedModel,
+    parse_logged_model,
     select_latest_values,
     select_own_values,
     select_values,
@@ -69,6 +70,52 @@ def test_unlinked_value_after_only_model_must_pass_too():
     model = LoggedModel("a", "training", 10, {}, [value(0.99, 5)])
     own, _ = select_values(model, [], RemoteRun("training", metrics=[value(0.6, 15)]))
     assert select_latest_values(own) == [value(0.6, 15) | {"earlier": [0.99], "is_ambiguous": True}]
+
+
+def logged_model(name, created, finished, *metrics):
+    """Times are in seconds."""
+    info = {
+        "model_id": name,
+        "source_run_id": "training",
+        "creation_timestamp_ms": created * 1000,
+        "last_updated_timestamp_ms": finished * 1000,
+    }
+    rows = [
+        {"key": "accuracy", "value": number, "timestamp": at * 1000, "run_id": "training"}
+        for number, at in metrics
+    ]
+    return parse_logged_model({"info": info, "data": {"metrics": rows}})
+
+
+@pytest.mark.parametrize(
+    ("finished", "linked_at", "last_step_at", "expected"),
+    [
+        pytest.param(125, 101, 103, 0.6, id="autologged, short training"),
+        pytest.param(125, 102, 106, 0.6, id="autologged, short epochs"),
+        pytest.param(701, 160, 700, 0.6, id="autologged, long epochs"),
+        pytest.param(120, 99, 300, 0.9, id="checkpoint of the first step"),
+        pytest.param(120, 102, 300, 0.9, id="checkpoint, client clock ahead"),
+        pytest.param(120, 121, 300, 0.9, id="checkpoint, measured afterwards"),
+        pytest.param(120, 121, 99, 0.9, id="test score after the training"),
+        pytest.param(900, 121, 99, 0.9, id="test score, model updated later"),
+    ],
+)
+def test_first_epoch_counts_only_for_its_own_checkpoint(
+    finished, linked_at, last_step_at, expected
+):
+    model = logged_model("a", 100, finished, (0.9, linked_at))
+    run = RemoteRun("training", metrics=[value(0.6, last_step_at * 1000, step=9)])
+    own, unlinked = select_values(model, [], run)
+    assert [row["value"] for row in own + unlinked] == [expected]
+
+
+@pytest.mark.parametrize("epoch", [1, 60])
+def test_first_epoch_counts_for_neither_of_two_autologged_trainings(epoch):
+    first = logged_model("a", 100, 700, (0.9, 100 + epoch))
+    second = logged_model("b", 800, 1400, (0.9, 100 + epoch), (0.8, 800 + epoch))
+    run = RemoteRun("training", metrics=[value(0.6, 1_390_000, step=9)])
+    assert select_values(first, [second], run) == ([], [])
+    assert select_values(second, [first], run) == ([], [])
 
 
 def test_later_run_replaces_the_last_step_but_not_the_training_curve():

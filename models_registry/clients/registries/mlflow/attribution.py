@@ -7,6 +7,8 @@ A run's own metrics name neither a model nor a dataset. MLflow 3.19 also links t
 * Without ``model_id``, ``log_metrics`` logs to every model of that step, and ``log_metric`` to the first
   (``_get_model_ids_for_new_metric_if_exist`` in mlflow/tracking/fluent.py). The client of 3.12
   links them to no model.
+* TensorFlow autologging creates the model before the training, and calls ``log_model`` after it
+  (``_initialize_logged_model`` in mlflow/tensorflow/__init__.py). The model gets the first epoch's values.
 """
 
 from collections import defaultdict
@@ -34,21 +36,30 @@ class LoggedModel:
     parameters: dict[str, str]
     metrics: list[Metric]
     name: str = ""
+    created_at: int = 0
+    finished_at: int = 0
 
     def may_be_copy(self, metric: Metric) -> bool:
         """Return whether ``log_model`` may have copied the value from the run."""
         is_older = metric["run"] == self.run_id and metric["at"] < self.logged_at
         return is_older and "dataset" not in metric
 
+    def was_pending_at(self, metric: Metric) -> bool:
+        """Return whether its run logged the value between the model's creation and completion."""
+        is_between = self.created_at < metric["at"] < self.finished_at
+        return bool(is_between and metric["run"] == self.run_id and "dataset" not in metric)
+
 
 def parse_logged_model(row: Mapping[str, Any]) -> LoggedModel:
     info, data = get_object(row, "info"), get_object(row, "data")
     created = to_int(info.get("creation_timestamp_ms")) or 0
-    duration = (to_int(info.get("last_updated_timestamp_ms")) or created) - created
+    finished = to_int(info.get("last_updated_timestamp_ms")) or created
     return LoggedModel(
         id=to_text(info.get("model_id")),
         run_id=to_text(info.get("source_run_id")),
-        logged_at=created + min(duration // 2, _MAX_CLOCK_TOLERANCE_MS),
+        logged_at=created + min((finished - created) // 2, _MAX_CLOCK_TOLERANCE_MS),
+        created_at=created,
+        finished_at=finished,
         name=to_text(info.get("name")),
         parameters=parse_key_values(data, "params"),
         metrics=[
@@ -136,31 +147,49 @@ def select_values(
     model: LoggedModel | None, others: Sequence[LoggedModel], run: RemoteRun
 ) -> tuple[list[Metric], list[Metric]]:
     """Return the values that count from the logged model, and those that count from the run."""
-    last = {row["key"]: {**row, "run": run.run_id} for row in run.metrics}
-    own = []
-    if model:
-        is_first = all(
-            other.logged_at >= model.logged_at for other in others if other.run_id == run.run_id
-        )
-        linked = {_identify(row) for owner in (model, *others) for row in owner.metrics}
-        for row in select_own_values(model, others):
-            end = last.get(row["key"], row)
-            is_followed = end["step"] == row["step"] and _identify(end) not in linked
-            if is_followed and model.may_be_copy(row):
-                if not is_first:
-                    continue  # a value follows each model, so the copy is the previous model's
-                if not others and end["value"] != row["value"]:
-                    own.append({**end, "is_ambiguous": True})
-            # Without `step`, `log_model` copies the start of the training curve.
-            is_start = model.may_be_copy(row) and row["step"] == 0 < end["step"]
-            if not is_start or (is_first and end["at"] > model.logged_at):
-                own.append(row)
+    own = _select_linked_values(model, others, run) if model else []
     # A version without a logged model is often an export of the run's only one. With several, a value
     # without a model could belong to any of them.
     if sum(other.run_id == run.run_id for other in others) + bool(model) > 1:
         return own, []
     taken = {row["key"] for row in own} | _get_measured_keys(others, run)
     return own, [{**row, "run": run.run_id} for row in run.metrics if row["key"] not in taken]
+
+
+def _select_linked_values(
+    model: LoggedModel, others: Sequence[LoggedModel], run: RemoteRun
+) -> list[Metric]:
+    last = {row["key"]: {**row, "run": run.run_id} for row in run.metrics}
+    siblings = [other for other in others if other.run_id == run.run_id]
+    is_first = all(other.logged_at >= model.logged_at for other in siblings)
+    linked = {_identify(row) for owner in (model, *others) for row in owner.metrics}
+    own = []
+    for row in select_own_values(model, others):
+        end = last.get(row["key"], row)
+        if _is_first_epoch(model, row, end, has_siblings=bool(siblings)):
+            continue
+        is_followed = end["step"] == row["step"] and _identify(end) not in linked
+        if is_followed and model.may_be_copy(row):
+            if not is_first:
+                continue  # a value follows each model, so the copy is the previous model's
+            if not others and end["value"] != row["value"]:
+                own.append({**end, "is_ambiguous": True})
+        # Without `step`, `log_model` copies the start of the training curve.
+        is_start = model.may_be_copy(row) and row["step"] == 0 < end["step"]
+        if not is_start or (is_first and end["at"] > model.logged_at):
+            own.append(row)
+    return own
+
+
+def _is_first_epoch(model: LoggedModel, metric: Metric, end: Metric, *, has_siblings: bool) -> bool:
+    """Return whether the value starts a training that ran after its model had been created.
+
+    ``end`` is the run's value at its highest step. In a run with several models, it may be a later one's.
+    """
+    starts_curve = metric["step"] == 0 < end["step"] and metric["at"] <= end["at"]
+    if not starts_curve or not model.was_pending_at(metric):
+        return False
+    return has_siblings or model.was_pending_at(end)
 
 
 def is_ambiguous(
