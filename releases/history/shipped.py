@@ -27,9 +27,7 @@ class ShippedArtifacts:
 def trace_shipped_artifacts(history: DeploymentHistory, state: State) -> ShippedArtifacts:
     """Sort the artifacts that the state's deployment changed by their current content."""
     shipped, current, change = ShippedArtifacts(), history.current_items, state.after
-    before = [row for state_id, row in history.states.items() if state_id < change.state_id]
-    # Deploying a release again ships what its first deployment did.
-    before = [row for row in before if not _repeats(change, row.after)]
+    before = _list_states_before(history, state)
     for pk in state.sources.keys() & change.items:
         own = _get_content(change.items[pk])
         earlier = [_get_content(row.after.items[pk]) for row in before if pk in row.after.items]
@@ -57,6 +55,23 @@ def find_rolled_back_states(history: DeploymentHistory) -> list[State]:
         # Any rollback also returns to an older commit, which says nothing against the newer one.
         undone = {change: parts for change, parts in undone.items() if parts != [COMMIT]}
     return [state for state in earlier if _shipped_any(state, undone)]
+
+
+def _list_states_before(history: DeploymentHistory, state: State) -> list[State]:
+    """Return the states that the content of its deployment replaced, oldest first.
+
+    Deploying a release again without a change ships what its last effective deployment did.
+    """
+    change = state.after
+    in_effect = {row.change for row in state.revisions.values() if row.part != COMMIT}
+    shipped_in = max((row.state_id for row in in_effect if _repeats(change, row)), default=0)
+    before = []
+    for state_id, row in history.states.items():
+        if state_id >= change.state_id:
+            break
+        if state_id < shipped_in or not _repeats(change, row.after):
+            before.append(row)
+    return before
 
 
 def _shipped_any(state: State, undone: Mapping[DeployedChange, Sequence[int]]) -> bool:

@@ -218,3 +218,36 @@ def test_rollback_does_not_claim_to_restore_the_uri_of_a_model(fleet):
     deploy_and_sweep(request)
     roll_back_train(train, reason="Errors.", by=fleet.omar)
     assert train.members.get().problem.startswith("Cannot roll back scorer:")
+
+
+@pytest.mark.parametrize(
+    ("earlier", "restored"),
+    [
+        (["both"], {"api": "old", "worker": "old"}),
+        (["both", "hotfix"], {"api": "both", "worker": "hotfix"}),
+        (["both", "hotfix", "both"], {"api": "both", "worker": "hotfix"}),
+    ],
+)
+def test_rollback_of_a_release_that_ran_before_undoes_its_last_change(fleet, earlier, restored):
+    world = fleet.payments
+    withdraw(fleet.requests[0].pk, by=fleet.priya)
+    releases = {
+        "old": world.release(world.version("api"), world.version("worker")),
+        "both": world.release(world.version("api"), world.version("worker")),
+        "hotfix": world.release(world.version("worker")),
+    }
+    for name in ["old", *earlier]:
+        deploy(world.approve(world.request(releases[name]), "sofia"))
+    request = world.approve(world.request(releases["both"]), "sofia")
+    train = fleet.create([request])
+    deploy_and_sweep(request)
+
+    roll_back_train(train, reason="Errors.", by=fleet.omar)
+    [rollback] = open_rollbacks()
+    deploy_and_sweep(world.approve(rollback, "sofia"))
+
+    assert (state_of(train), state_of(request)) == ("rolled_back", "rolled_back")
+    deployed = get_deployed_state(world.staging.pk).by_artifact
+    for artifact, name in restored.items():
+        version = releases[name].artifact_versions.get(artifact__name=artifact)
+        assert deployed[artifact].digest == version.digest

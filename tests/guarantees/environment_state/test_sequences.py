@@ -71,6 +71,12 @@ def roll_back_promotion_of_older_content(driver):
     driver.deploy_rollback(request, target)
 
 
+def roll_back_older_release_that_changed_one_artifact(driver):
+    driver.deploy(driver.build(["worker"]))
+    driver.deploy(2)
+    driver.roll_back()
+
+
 def roll_back_past_promotion_of_older_content(driver):
     driver.deploy(1)
     driver.quarantine("api", 1)
@@ -123,6 +129,8 @@ def retire_model_everywhere(driver):
         (PIPELINE, overtake_rollback),
         (CLUSTER, return_to_rolled_back_state),
         (PIPELINE, roll_back_promotion_of_older_content),
+        (CLUSTER, roll_back_older_release_that_changed_one_artifact),
+        (PIPELINE, roll_back_older_release_that_changed_one_artifact),
         (CLUSTER, roll_back_past_promotion_of_older_content),
         (CLUSTER, roll_back_after_retirement),
         (PIPELINE, roll_back_commit_of_retired_artifact),
