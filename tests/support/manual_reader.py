@@ -14,7 +14,7 @@ import re
 import subprocess
 import sys
 import tempfile
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from textwrap import dedent
 
@@ -95,7 +95,8 @@ class Reader:
         start = self._output_start = len(log.read_text())
         terminal.stdin.write(f"{commands}echo '{FINISHED}'\n")
         terminal.stdin.flush()
-        wait_for(lambda: marker in log.read_text()[start:] or terminal.poll() is not None, 600)
+        with suppress(AssertionError):  # the assertion below shows the terminal's output
+            wait_for(lambda: marker in log.read_text()[start:] or terminal.poll() is not None, 600)
         self.output = log.read_text()[start:]
         assert marker in self.output, f"{commands}\n{log.read_text()[max(start - 2000, 0) :]}"
 
