@@ -119,13 +119,7 @@ class DeploymentHistory:
     @property
     def open_attempts(self) -> list[DeployedChange]:
         """The attempts since the last success, and earlier ones that still leave an artifact uncertain."""
-        current = self.current
-        last_id = current.after.state_id if current else 0
-        return [
-            row
-            for row in self.attempts
-            if row.items and (row.state_id > last_id or self.get_uncertain(row))
-        ]
+        return [row for row in self.attempts if self._is_open(row)]
 
     @property
     def has_unregistered(self) -> bool:
@@ -213,6 +207,20 @@ class DeploymentHistory:
                 return state
             rolled_back = rolled_back or state
         return rolled_back
+
+    def _is_open(self, attempt: DeployedChange) -> bool:
+        current = self.current
+        if current is None:
+            return bool(attempt.items)
+        if attempt.state_id < current.after.state_id:
+            return bool(self.get_uncertain(attempt))
+        if attempt.items:
+            return True
+        if attempt.kind == ChangeKind.ROLLBACK:
+            return False  # the change that it was to undo is still the next to undo
+        # Retiring its artifacts does not restore the values or the commit.
+        has_other_values = attempt.values not in {None, current.after.values}
+        return has_other_values or _runs_other_commit(attempt, current)
 
     def _add(self, change: DeployedChange) -> None:
         if change.kind == StateCause.IMPORT and change.outcome == AttemptOutcome.RESTORED:

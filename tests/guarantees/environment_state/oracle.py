@@ -29,6 +29,7 @@ class Entry:
     Attributes:
         sent: what Gatehouse sent to the destination.
         changed: the sent items that differed from the last certain state.
+        retired: the artifacts that were retired afterward.
         state: the state that it left, if it succeeded.
         restores: for a rollback, the entry whose state it restores.
         is_change: whether Roll back undoes it.
@@ -39,12 +40,19 @@ class Entry:
     number: int | None = None
     sent: Contents = field(default_factory=dict)
     changed: set[str] = field(default_factory=set)
+    retired: set[str] = field(default_factory=set)
     state: Contents | None = None
     restores: Entry | None = None
     is_change: bool = False
     is_revert: bool = False
     is_undone: bool = False
     request_states: set[str] = field(default_factory=lambda: {"deploying"})
+
+    @property
+    def is_retired(self) -> bool:
+        """Whether everything that it changed, or may have changed, was retired."""
+        items = self.changed if self.state else self.changed | select_artifacts(self.sent).keys()
+        return bool(items) and items <= self.retired
 
 
 @dataclass
@@ -115,6 +123,7 @@ class Destination:
         self.uncertain.discard(artifact)
         for entry in self.history:  # its earlier versions stay retired, even if it returns
             (entry.state or {}).pop(artifact, None)
+            entry.retired.add(artifact)
         self.history.append(Entry(state=dict(self.certain)))
 
     def find_differences(self, contents: Contents) -> set[str]:
@@ -149,11 +158,11 @@ class Destination:
 
     def find_change_to_undo(self) -> Entry | None:
         changes = (entry for entry in self.history[::-1] if entry.is_change and not entry.is_undone)
-        return next(changes, None)
+        return next((entry for entry in changes if not entry.is_retired), None)
 
     def find_rollback_target(self) -> Entry | None:
         """Return the entry whose state Roll back restores, or None if it must be rejected."""
-        last = self.attempts[-1]
+        last = next(entry for entry in self.attempts[::-1] if entry.state or not entry.is_retired)
         if last.restores and not last.state:
             return self._find_target_after_failed_rollback(last)
         return self.find_state_before_change()

@@ -3,7 +3,13 @@
 import pytest
 
 from tests.guarantees.environment_state.company import CLUSTER, ENVIRONMENTS, PIPELINE
-from tests.guarantees.environment_state.oracle import ARTIFACTS, HALF_APPLIED, MODEL, RESTORED
+from tests.guarantees.environment_state.oracle import (
+    ARTIFACTS,
+    ERRORED,
+    HALF_APPLIED,
+    MODEL,
+    RESTORED,
+)
 from tests.guarantees.environment_state.surfaces import FAST_CHECKS, SLOW_CHECKS
 
 
@@ -97,6 +103,27 @@ def roll_back_commit_of_retired_artifact(driver):
     driver.roll_back()
 
 
+def roll_back_failed_release_of_retired_artifact(driver):
+    driver.deploy(driver.build(["api"]), ERRORED, has_values=True)
+    driver.retire("api")
+    driver.check(*FAST_CHECKS, *SLOW_CHECKS)
+    driver.roll_back()
+
+
+def roll_back_past_release_of_retired_artifact(driver):
+    driver.deploy(driver.build(["api"]), ERRORED)
+    driver.retire("api")
+    assert driver.destination.find_rollback_target() is driver.destination.history[0]
+    driver.roll_back()
+
+
+def repeat_failed_rollback_of_retired_artifact(driver):
+    driver.deploy(driver.build(["api"]), has_values=True)
+    driver.roll_back(ERRORED)
+    driver.retire("api")
+    driver.roll_back()
+
+
 def fire_alert_after_rollback_of_failed_release(driver):
     driver.deploy(driver.build(["api"]), HALF_APPLIED)
     driver.roll_back()
@@ -134,6 +161,11 @@ def retire_model_everywhere(driver):
         (CLUSTER, roll_back_past_promotion_of_older_content),
         (CLUSTER, roll_back_after_retirement),
         (PIPELINE, roll_back_commit_of_retired_artifact),
+        (CLUSTER, roll_back_failed_release_of_retired_artifact),
+        (PIPELINE, roll_back_failed_release_of_retired_artifact),
+        (CLUSTER, roll_back_past_release_of_retired_artifact),
+        (CLUSTER, repeat_failed_rollback_of_retired_artifact),
+        (PIPELINE, repeat_failed_rollback_of_retired_artifact),
         (PIPELINE, fire_alert_after_rollback_of_failed_release),
         (CLUSTER, release_model_after_retirement),
         (CLUSTER, retire_model_everywhere),
