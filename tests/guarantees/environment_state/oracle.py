@@ -209,7 +209,9 @@ class Destination:
                     item in rollback.changed and self.certain.get(item) == entry.sent[item]
                     for item in entry.changed
                 )
-                if entry.is_undone and is_replaced and not entry.restores:
+                # A rollback of other content also returns to its commit, whatever the newer one did.
+                is_incidental = entry.changed == {COMMIT} and rollback.changed != {COMMIT}
+                if entry.is_undone and is_replaced and not (entry.restores or is_incidental):
                     entry.request_states = {"rolled_back"}
 
 

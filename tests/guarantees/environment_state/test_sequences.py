@@ -2,6 +2,7 @@
 
 import pytest
 
+from releases.models import ChangeRequest
 from tests.guarantees.environment_state.company import CLUSTER, ENVIRONMENTS, PIPELINE
 from tests.guarantees.environment_state.oracle import (
     ARTIFACTS,
@@ -51,6 +52,16 @@ def roll_back_to_commit_of_another_artifact(driver):
     driver.deploy(driver.build(["worker"]))
     driver.deploy(driver.build(["api"]))
     driver.roll_back()
+
+
+def roll_back_past_commit_without_new_digests(driver):
+    good = driver.destination.attempts[-1]
+    driver.deploy(driver.build(["worker"]))
+    driver.deploy(driver.build(["api"], has_new_digests=False))
+    changes = driver.destination.attempts[-2:]
+    driver.deploy_rollback(driver.request_rollback(good, to=f"CR-{good.number}"), good)
+    states = [ChangeRequest.objects.get(pk=change.number).state for change in changes]
+    assert states == ["rolled_back", "deployed"]
 
 
 def overtake_rollback(driver):
@@ -153,6 +164,7 @@ def retire_model_everywhere(driver):
         (PIPELINE, roll_back_hung_deployment),
         (PIPELINE, roll_back_commit_without_new_digests),
         (PIPELINE, roll_back_to_commit_of_another_artifact),
+        (PIPELINE, roll_back_past_commit_without_new_digests),
         (PIPELINE, overtake_rollback),
         (CLUSTER, return_to_rolled_back_state),
         (PIPELINE, roll_back_promotion_of_older_content),
