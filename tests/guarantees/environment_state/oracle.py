@@ -197,22 +197,34 @@ class Destination:
 
     def _undo(self, rollback: Entry) -> None:
         """Undo the changes after the restored state. A return to an undone state is itself a change."""
+        later = self.history[self.history.index(rollback.restores) + 1 : -1]
+        later = [entry for entry in later if not entry.is_undone]
         has_changed = False
-        for entry in self.history[self.history.index(rollback.restores) + 1 : -1]:
-            if entry.is_undone:
-                continue
+        for entry in later:
             has_changed |= entry.is_change and bool(entry.state)
             entry.is_undone = has_changed or not entry.state
-            if entry.state and (has_changed or rollback.is_change):
-                entry.request_states.add("rolled_back")
-                is_replaced = entry.changed and all(
-                    item in rollback.changed and self.certain.get(item) == entry.sent[item]
-                    for item in entry.changed
-                )
-                # A rollback of other content also returns to its commit, whatever the newer one did.
-                is_incidental = entry.changed == {COMMIT} and rollback.changed != {COMMIT}
-                if entry.is_undone and is_replaced and not (entry.restores or is_incidental):
-                    entry.request_states = {"rolled_back"}
+            if not (entry.state and (has_changed or rollback.is_change)):
+                continue
+            entry.request_states.add("rolled_back")
+            is_replaced = entry.changed and all(
+                item in rollback.changed and self.certain.get(item) == entry.sent[item]
+                for item in entry.changed
+            )
+            if entry.is_undone and is_replaced and not entry.restores:
+                entry.request_states = {_predict_undone_state(entry, later, rollback)}
+
+
+def _predict_undone_state(entry: Entry, undone: list[Entry], rollback: Entry) -> str:
+    """Return the request state of an undone change whose content ran until the rollback."""
+    changes = [row for row in undone if row.state and row.is_change]
+    newer = changes[changes.index(entry) + 1 :]
+    own = entry.changed - {COMMIT} or {COMMIT}
+    if own <= {item for row in newer for item in row.changed}:
+        return "deployed"  # it was replaced, and a newer change brought its content back
+    content = {item for row in changes for item in row.changed & rollback.changed} - {COMMIT}
+    if content and content.isdisjoint(entry.sent):
+        return "deployed"  # it changed only the commit, and the rollback undoes other content
+    return "rolled_back"
 
 
 @dataclass

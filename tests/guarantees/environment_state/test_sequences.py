@@ -64,6 +64,13 @@ def roll_back_past_commit_without_new_digests(driver):
     assert states == ["rolled_back", "deployed"]
 
 
+def roll_back_past_release_that_ran_twice(driver):
+    good, build = driver.destination.attempts[-1], driver.build(["api"])
+    for promoted in (build, driver.build(ARTIFACTS), build):
+        driver.deploy(promoted)
+    driver.deploy_rollback(driver.request_rollback(good, to=f"CR-{good.number}"), good)
+
+
 def overtake_rollback(driver):
     request = driver.request_rollback(driver.destination.find_rollback_target())
     driver.deploy(driver.build(ARTIFACTS))
@@ -165,6 +172,7 @@ def retire_model_everywhere(driver):
         (PIPELINE, roll_back_commit_without_new_digests),
         (PIPELINE, roll_back_to_commit_of_another_artifact),
         (PIPELINE, roll_back_past_commit_without_new_digests),
+        (PIPELINE, roll_back_past_release_that_ran_twice),
         (PIPELINE, overtake_rollback),
         (CLUSTER, return_to_rolled_back_state),
         (PIPELINE, roll_back_promotion_of_older_content),
