@@ -161,6 +161,8 @@ class Ledger:
     registered: list[Build] = field(default_factory=list)
     """The build of each registered version, oldest first. A relabeled build is listed again."""
     deployed: list[Request] = field(default_factory=list)
+    changes: list[int] = field(default_factory=list)
+    """The positions in ``deployed`` of the changes that no rollback has undone."""
     in_progress: int | None = None
     is_pinned: bool = False
 
@@ -205,9 +207,18 @@ class Ledger:
     def record_success(self, request: Request) -> None:
         if request.kind == "rollback":
             self.is_pinned = True
-            if self.running not in {None, request.build}:
-                self.rolled_back.add(self.running)
+            self._undo_changes_after(request.build)
+        if not self.changes or self.deployed[self.changes[-1]].build is not request.build:
+            self.changes.append(len(self.deployed))
         self.rolled_back.discard(request.build)
         self.rejected.discard(request.build)
         request.deployed_at = self.now
         self.deployed.append(request)
+
+    def _undo_changes_after(self, build: Build) -> None:
+        """Undoing a rollback says nothing against the older build that it had restored."""
+        positions = {index for index, row in enumerate(self.deployed) if row.build is build}
+        restored = max(positions.intersection(self.changes) or positions, default=-1)
+        if self.changes and self.changes[-1] > restored:
+            self.rolled_back.add(self.running)
+        self.changes = [index for index in self.changes if index <= restored]
